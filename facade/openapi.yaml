@@ -412,6 +412,7 @@ paths:
         - $ref: '#/components/parameters/MaxMsgs'
         - $ref: '#/components/parameters/TimeWait'
         - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/OnTimeout'
         - $ref: '#/components/parameters/Tag'
         - $ref: '#/components/parameters/TagType'
         - $ref: '#/components/parameters/Include'
@@ -495,6 +496,7 @@ paths:
         - $ref: '#/components/parameters/MaxMsgs'
         - $ref: '#/components/parameters/TimeWait'
         - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/OnTimeout'
         - $ref: '#/components/parameters/Include'
       responses:
         "200":
@@ -1132,7 +1134,15 @@ paths:
       summary: Rotate the secret of an access key
       description: |
         The previous secret stays valid for the overlap period. Tokens obtained with it expire with it.
+        A key has at most two secrets, so a secret that is still in the overlap of an earlier rotation ends at once.
         A caller whose own secret expires cannot rotate a key that is valid for longer.
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: |
+            Makes retries safe. If the caller repeats the latest rotation with the same value, the response has
+            the same secret for two minutes, and is 409 afterwards.
+          schema: {type: string, pattern: '^[!-~]{1,255}$'}
       requestBody:
         required: false
         content:
@@ -1157,6 +1167,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/KeyReused'
         "415":
           $ref: '#/components/responses/BadEncoding'
         "429":
@@ -1730,6 +1742,14 @@ paths:
       operationId: createProject
       tags: [operators]
       summary: Create a project
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: |
+            Makes retries safe. If its creator repeats the request with the same value, the response has the
+            same project and first key for two minutes, and is 409 afterwards. Without `id`, the value
+            determines the ID, so a different request with that value gets 409 while the project exists.
+          schema: {type: string, pattern: '^[!-~]{1,255}$'}
       requestBody:
         required: true
         content:
@@ -2296,6 +2316,13 @@ paths:
         for `resolve_for_seconds`. Missing data does not change the state. Notifications are JSON
         CloudEvents, signed according to Standard Webhooks with the bytes of `secret` as the key.
         A secret of the form `whsec_BASE64` adds a second signature with the decoded key.
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: |
+            Makes retries safe. If its creator repeats the request with the same value, the response has the
+            same alarm, as long as that exists.
+          schema: {type: string, pattern: '^[!-~]{1,255}$'}
       requestBody:
         required: true
         content:
@@ -4051,6 +4078,7 @@ paths:
         - $ref: '#/components/parameters/BulkMaxMsgs'
         - $ref: '#/components/parameters/TimeWait'
         - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/OnTimeout'
         - $ref: '#/components/parameters/Tag'
         - $ref: '#/components/parameters/TagType'
         - $ref: '#/components/parameters/Include'
@@ -4097,6 +4125,7 @@ paths:
         - $ref: '#/components/parameters/BulkMaxMsgs'
         - $ref: '#/components/parameters/TimeWait'
         - $ref: '#/components/parameters/AckWait'
+        - $ref: '#/components/parameters/OnTimeout'
         - $ref: '#/components/parameters/Include'
       responses:
         "200":
@@ -4545,6 +4574,13 @@ components:
       in: query
       description: Visibility timeout in seconds, up to 12 hours. Unacknowledged messages are redelivered when it expires.
       schema: {type: integer, minimum: 0, maximum: 43200, default: 30}
+    OnTimeout:
+      name: on_timeout
+      in: query
+      description: |
+        What the end of the visibility timeout means. `fail` counts a failed attempt. `release` counts none, for a
+        client that only looks at messages.
+      schema: {type: string, enum: [fail, release], default: fail}
     Tag:
       name: tag
       in: query

@@ -83,6 +83,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 	end := time.Now().Add(req.Wait)
 	batch := coordinator.RandomBatch()
 	want := coordinator.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Limit: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
+	want.ReleaseOnTimeout = req.ReleaseOnTimeout
 	if req.Attempt != "" {
 		caller, _ := tenancy.FromContext(ctx) // its issuer and subject outlast its credentials
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", caller.Issuer, caller.Subject, req.Attempt))

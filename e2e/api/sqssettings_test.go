@@ -20,6 +20,7 @@ func TestSettingsMeanTheSameInEveryAPI(t *testing.T) {
 	for name, test := range map[string]func(twoAPIs){
 		"receive attempts": twoAPIs.testReceiveAttempts, "queue delay": twoAPIs.testQueueDelay, "FIFO delay": twoAPIs.testFIFODelay,
 		"moves are not delayed": twoAPIs.testMovesAreNotDelayed, "REST deduplication ID": twoAPIs.testRESTDeduplicationID,
+		"release on timeout": twoAPIs.testReleaseOnTimeout,
 	} {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)

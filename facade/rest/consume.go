@@ -38,6 +38,7 @@ func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) 
 		Wait:    q.Seconds("time_wait", domain.DefaultWait, minWait, maxWait, errcode.BadTimeWait),
 		AckWait: q.Seconds("ack_wait", domain.DefaultAckWait, minAckWait, maxAckWait, errcode.BadAckWait),
 	}
+	rec.ReleaseOnTimeout = q.Choice("on_timeout", "fail", "release") == "release"
 	include := q.Single("include")
 	if rec.Meta = include == "meta"; include != "" && !rec.Meta {
 		q.Reject(errcode.Errorf(errcode.BadParameters, `include must be "meta"`))

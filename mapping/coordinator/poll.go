@@ -45,6 +45,8 @@ type ConsumeRequest struct {
 	Bulk int `json:"bulk,omitempty"`
 	// Attempt is the hash of domain.Receive.Attempt and its caller, or 0.
 	Attempt uint64 `json:"attempt,omitempty"`
+	// ReleaseOnTimeout is that of domain.Receive.
+	ReleaseOnTimeout bool `json:"release_on_timeout,omitempty"`
 
 	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
 }

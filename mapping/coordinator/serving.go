@@ -100,7 +100,11 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		}
 		g.ackSpeed.prompt = false
 		deadline := now.Add(p.request.AckWait).UnixMilli()
-		v.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
+		if p.request.ReleaseOnTimeout {
+			v.Lend(p.request.id(), now.UnixMilli(), deadline, seqs)
+		} else {
+			v.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
+		}
 		out := g.grantBatch(v, p, deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
 		mayPrecede := v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough()

@@ -116,6 +116,8 @@ type Receive struct {
 	MessageTags []string      // at most 3; empty means no filter
 	Match       Match
 	Meta        bool // return a Meta with each delivery
+	// ReleaseOnTimeout makes the end of AckWait a release instead of a failed attempt. It excludes Attempt.
+	ReleaseOnTimeout bool
 	// IgnorePolicy exempts a job that moves messages from the group's pause, rate and limit on messages in flight.
 	IgnorePolicy bool
 	// Attempt, if set, names the request; Max is then at most MaxBatch. Within AttemptFor, a request with the same name gets the same

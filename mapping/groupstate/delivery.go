@@ -5,11 +5,22 @@ import "slices"
 // Lease puts seqs, a prefix of the result of Next, in flight as batch id. until is the end of the visibility timeout. Unless
 // attempt is 0, the request is Repeatable, and seqs has at most 16 messages.
 func (l *State) Lease(attempt, id uint64, now, until int64, seqs []uint64) {
+	l.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Attempt: attempt}, seqs)
+}
+
+// Lend is Lease for a client that only looks at the messages: the end of the visibility timeout releases them, and counts no failure.
+func (l *State) Lend(id uint64, now, until int64, seqs []uint64) {
+	l.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Lent: true}, seqs)
+}
+
+// lease applies o to each part of seqs.
+func (l *State) lease(o Op, seqs []uint64) {
 	l.advance(seqs)
+	o.DeliveryConfirmed = l.perMessage
 	for part := range slices.Chunk(seqs, partSize) {
-		keys := l.keysOf(part)
-		l.do(Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: part, Keys: keys, DeliveryConfirmed: l.perMessage, Attempt: attempt})
-		id = partID(id, 1)
+		o.Seqs, o.Keys = part, l.keysOf(part)
+		l.do(o)
+		o.Batch = partID(o.Batch, 1)
 	}
 }
 

@@ -132,6 +132,9 @@ func (b *batch) lastDeadline() int64 {
 // failedOnTimeout returns the part of the mask over whose timeouts count as failures. In a FIFO group without SQS semantics that is only
 // the first message of each key, because the client never got to the others. seen collects the keys across the parts of a lease.
 func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
+	if b.lent {
+		return 0
+	}
 	if !l.ordered || l.perMessage {
 		return over
 	}

@@ -41,6 +41,7 @@ type Op struct {
 	GraceEnded []Run     `json:"grace_ended,omitempty"` // sequence ranges of messages whose grace period has ended
 	Attempt    uint64    `json:"attempt,omitempty"`     // of the request that leased the batch; see attempts.go
 	Repeated   bool      `json:"repeated,omitempty"`    // a retry of that request has received the batch, and restarted its timeout
+	Lent       bool      `json:"lent,omitempty"`        // a timeout of the batch is no failed attempt; see State.Lend
 
 	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Counters are persisted
 }
@@ -57,7 +58,7 @@ const (
 	opSetTags  = "choose"  // set the group's tag filter; uses Op.MessageTags
 	opPause    = "hold"    // pause delivery; uses Op.Pause
 	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Ranges, Purged and Unlimited
-	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys, Attempt
+	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys, Attempt, Lent
 	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Indexes
 	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Indexes, Charged, Reported, Late, From, Reason
 	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Indexes, Until, Repeated
@@ -241,7 +242,7 @@ func keyAt(o Op, i int) uint64 {
 
 func (l *State) applyLease(o Op, out uint16) *batch {
 	l.started = true // a consume request that was already waiting can receive messages before Begin is called
-	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.DeliveryConfirmed, attempt: o.Attempt, repeated: o.Repeated}
+	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.DeliveryConfirmed, attempt: o.Attempt, repeated: o.Repeated, lent: o.Lent}
 	for i, seq := range o.Seqs {
 		if out&(1<<i) == 0 {
 			continue
@@ -369,6 +370,7 @@ func (l *State) Snapshot() []Op {
 		b := l.batches[id]
 		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Reported: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
 		o.Keys, o.Attempt, o.Repeated = l.keysOf(b.seqs), b.attempt, b.repeated
+		o.Lent = b.lent
 		for _, index := range slices.Sorted(maps.Keys(b.extended)) {
 			o.Longer = append(o.Longer, Longer{index, b.extended[index]})
 		}

@@ -113,6 +113,7 @@ type batch struct {
 	withdrawn        uint16        // bit i is set if message i of the batch was removed by Withdraw while in flight
 	received         bool
 	repeated         bool   // a retry of the attempt has also received the batch
+	lent             bool   // a timeout is no failed attempt
 	attempt          uint64 // 0 if the request had none
 	keepUntil        int64  // when the finished batch may be dropped from memory, in Unix milliseconds; 0 while in flight
 }

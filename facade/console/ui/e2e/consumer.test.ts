@@ -80,6 +80,24 @@ test('five messages are held together, and none is received twice when their tim
   expect(await bodies()).toEqual(['m1', 'm2', 'm3', 'm4', 'm5']);
 });
 
+test('300 held messages cost no attempt, even if their release never arrives', async () => {
+  const made = await w.queueWithGroup('looked', { redrive_policy: 'enable', max_consume_count: 1 });
+  for (let i = 0; i < 3; i++) await send(made, ...numbered(100));
+  await open(made, 300);
+  await s.fill('Visibility timeout (s)', '15');
+  await s.page.route('**/ack', (route) => route.abort());
+  await s.click('Receive 300');
+  await until('held messages', async () => (await rows('held').count()) > 0);
+  await s.role('button', 'Receive 300').waitFor();
+  await s.page.unroute('**/ack');
+  for (let received = 0; received < 300; ) {
+    const all = await receive(made, 'max_msgs=10');
+    expect(all.map((m) => m.meta.delivery_count)).toEqual(Array(Math.max(all.length, 1)).fill(1));
+    await settle(made, all, 'success');
+    received += all.length;
+  }
+});
+
 test('held messages outlast a lost network, and an acknowledgement can be retried', async () => {
   const made = await w.queueWithGroup('cut');
   await send(made, ...numbered(2));

@@ -114,12 +114,12 @@ export interface Consume {
   ackWait: number;
 }
 
-/** consumeRequest receives with the group's own tag filter, and does not fix one for its real consumers. */
+/** consumeRequest receives with the group's own tag filter, and does not fix one for its real consumers. A timeout is no failed attempt. */
 export function consumeRequest(queue: string, c: Consume): Request {
   return {
     method: 'GET',
     path: `/queues/${queue}/groups/${c.group}/${c.dead ? 'deadletters' : 'messages'}`,
-    query: { max_msgs: c.most, time_wait: c.wait, ack_wait: c.ackWait, include: 'meta', tag_type: c.dead ? undefined : 'group' },
+    query: { max_msgs: c.most, time_wait: c.wait, ack_wait: c.ackWait, on_timeout: 'release', include: 'meta', tag_type: c.dead ? undefined : 'group' },
   };
 }
 
@@ -146,8 +146,14 @@ export function ackRequest(queue: string, group: string, dead: boolean, handlers
   return { method: 'POST', path: `/queues/${queue}/groups/${group}/${dead ? 'deadletters/' : ''}ack`, body: JSON.stringify({ message, independent: true }) };
 }
 
+/** settleEach acknowledges, and returns for each handler why it had no effect, or undefined. */
+export async function settleEach(project: string, r: Request, o?: Options): Promise<(ApiError | undefined)[]> {
+  const { results = [] } = await json<AckResult>(project, r, o);
+  return results.map((one) => (one.status === 'fail' ? new ApiError(200, one.error_code ?? '', one.error_msg ?? '', '') : undefined));
+}
+
 /** settle acknowledges, and fails with the first reason why a handler had no effect. */
 export async function settle(project: string, r: Request, o?: Options): Promise<void> {
-  const refused = (await json<AckResult>(project, r, o)).results?.find((one) => one.status === 'fail');
-  if (refused) throw new ApiError(200, refused.error_code ?? '', refused.error_msg ?? '', '');
+  const refused = (await settleEach(project, r, o)).find(Boolean);
+  if (refused) throw refused;
 }

@@ -10,7 +10,7 @@ import Select from '@cloudscape-design/components/select';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery } from '@tanstack/react-query';
-import { useEffect, useMemo, useState } from 'react';
+import { memo, useEffect, useMemo, useState } from 'react';
 import { ackRequest, consumeRequest, type AckStatus } from '../../api/messages';
 import { listGroups } from '../../api/queries';
 import { useProject } from '../../app/session';
@@ -126,19 +126,20 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
       {times.length > 0 && <p className="muted waited">{t('consume.waited', { half: f.duration(percentile(times, 50)), most: f.duration(percentile(times, 95)), all: f.duration(percentile(times, 99)) })}</p>}
       {run.rows.length === 0 ? <p className="hint">{t('consume.empty')}</p> : (
         <ol className="taken">
-          {run.rows.map((r) => <Row key={r.key} row={r} queue={queue.id} now={now} ackWait={wait} settle={run.settle} />)}
+          {run.rows.map((r) => <Row key={r.key} row={r} queue={queue.id} left={secondsLeft(r, now)} ackWait={wait} settle={run.settle} />)}
         </ol>
       )}
     </SpaceBetween>
   );
 }
 
-function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; now: number; ackWait: number; settle: (r: Taken, s: AckStatus) => Promise<void> }) {
+const secondsLeft = (row: Taken, now: number) => (row.fate === 'held' ? Math.max(0, Math.ceil((row.deadline - Math.max(now, row.received)) / 1000)) : 0);
+
+const Row = memo(function Row({ row, queue, left, ackWait, settle }: { row: Taken; queue: string; left: number; ackWait: number; settle: (r: Taken, s: AckStatus) => Promise<void> }) {
   const t = useT();
   const f = useFormat();
   const { failed } = row;
   const tags = row.meta?.labels ?? row.tags;
-  const left = Math.max(0, Math.ceil((row.deadline - Math.max(now, row.received)) / 1000));
   const preview = useMemo(() => oneLine(readable(row.body, false), 200), [row.body]);
   return (
     <li data-fate={row.fate}>
@@ -184,4 +185,4 @@ function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; 
       </ExpandableSection>
     </li>
   );
-}
+});

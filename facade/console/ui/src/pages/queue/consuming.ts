@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useReducer, useRef } from 'react';
 import { useQueryClient } from '@tanstack/react-query';
-import { ackRequest, consume, settle as acknowledge, type AckStatus } from '../../api/messages';
+import { ackRequest, consume, settleEach, type AckStatus } from '../../api/messages';
 import type { Delivery } from '../../api/types';
 import { randomID } from '../../lib/browser';
 
@@ -48,10 +48,11 @@ const idle: State = { rows: [], running: false, asking: false, got: 0, want: 0, 
 
 const fates = { success: 'acked', fail: 'failed', release: 'released' } as const;
 
-/** An expired visibility timeout counts as a failure, so held messages are released this many milliseconds earlier. */
+/** Held messages are released this many milliseconds before their visibility timeout, so that no button acts on an expired handle. */
 const releaseMargin = 3000;
 const pollSeconds = 1;
 const largestBatch = 10;
+const largestSettlement = 100;
 
 /** batchOf is how many messages a poll asks for. Automatic mode deletes, so it takes one per interval and can be stopped in between. */
 export const batchOf = (mode: AckMode, wanted: number) => (mode === 'auto' ? 1 : Math.min(wanted, largestBatch));
@@ -64,30 +65,40 @@ export function useConsuming(project: string, queue: string) {
   // Messages that are in flight and for which no request is under way.
   const held = useRef(new Map<string, Taken>());
 
-  const set = useCallback((key: string, more: Partial<Taken>) => change((s) => ({ rows: s.rows.map((r) => (r.key === key ? { ...r, ...more } : r)) })), []);
-
   const stopPolling = useCallback(() => {
     stopper.current?.abort();
     stopper.current = null;
     change({ running: false, asking: false, next: null });
   }, []);
 
-  const settle = useCallback(
-    async (row: Taken, status: AckStatus, delay?: number) => {
-      if (!held.current.delete(row.key)) return;
-      if (status === 'release' && row.run === stopper.current) stopPolling(); // the next poll would receive the message again
-      try {
-        await acknowledge(project, ackRequest(queue, row.group, row.dead, [row.handler], status, delay), { keepalive: true });
-        set(row.key, { fate: fates[status], failed: undefined });
-      } catch (error) {
-        const expired = Date.now() >= row.deadline;
-        if (!expired) held.current.set(row.key, row);
-        set(row.key, { failed: { status, error }, fate: expired ? 'returns' : 'held' });
-      }
+  // The rows of one call are from one group and source. A new test starts only when none is held.
+  const settleAll = useCallback(
+    async (wanted: Taken[], status: AckStatus, delay?: number) => {
+      const rows = wanted.filter((row) => held.current.delete(row.key));
+      if (rows.length === 0) return;
+      if (status === 'release' && rows.some((row) => row.run === stopper.current)) stopPolling(); // the next poll would receive them again
+      const settleBatch = async (batch: Taken[]) => {
+        const request = ackRequest(queue, batch[0]!.group, batch[0]!.dead, batch.map((row) => row.handler), status, delay);
+        // Browsers limit the bytes of requests that outlive their page, so only a single batch uses that.
+        const keepalive = batch[0] === rows[0];
+        const errors = await settleEach(project, request, { keepalive }).catch((error: unknown) => batch.map(() => error));
+        const outcomes = new Map<string, Partial<Taken>>();
+        for (const [i, row] of batch.entries()) {
+          const error = errors[i];
+          const stillHeld = error !== undefined && Date.now() < row.deadline;
+          if (stillHeld) held.current.set(row.key, row);
+          outcomes.set(row.key, error === undefined ? { fate: fates[status], failed: undefined } : { fate: stillHeld ? 'held' : 'returns', failed: { status, error } });
+        }
+        change((s) => ({ rows: s.rows.map((row) => (outcomes.has(row.key) ? { ...row, ...outcomes.get(row.key) } : row)) }));
+      };
+      const batches = Array.from({ length: Math.ceil(rows.length / largestSettlement) }, (_, i) => rows.slice(i * largestSettlement, (i + 1) * largestSettlement));
+      await Promise.all(batches.map(settleBatch));
       void client.invalidateQueries({ queryKey: ['groups', project, queue] });
     },
-    [project, queue, set, client, stopPolling],
+    [project, queue, client, stopPolling],
   );
+
+  const settle = useCallback((row: Taken, status: AckStatus) => settleAll([row], status), [settleAll]);
 
   const start = useCallback(
     async (plan: Plan) => {
@@ -105,12 +116,12 @@ export function useConsuming(project: string, queue: string) {
           const rows = found.map((d): Taken => ({ ...d, key: randomID(), dead: plan.dead, group: plan.group, run: stopping, received: Date.now(), deadline: Date.now() + plan.ackWait * 1000 - releaseMargin, fate: 'held' }));
           for (const row of rows) held.current.set(row.key, row);
           if (stopping.signal.aborted) {
-            for (const row of rows) await settle(row, 'release');
+            await settleAll(rows, 'release');
             break;
           }
           got += rows.length;
           change((s) => ({ rows: [...rows.toReversed(), ...s.rows], got, empty: rows.length === 0, asking: false }));
-          if (plan.mode === 'auto') for (const row of rows) await settle(row, 'success');
+          if (plan.mode === 'auto') await settleAll(rows, 'success');
           if (got >= plan.number) break;
           const next = asked + plan.interval * 1000;
           if (plan.mode === 'auto' || rows.length === 0) {
@@ -123,13 +134,13 @@ export function useConsuming(project: string, queue: string) {
       }
       if (!stopping.signal.aborted) stopPolling();
     },
-    [project, queue, settle, stopPolling],
+    [project, queue, settleAll, stopPolling],
   );
 
   const stop = useCallback((delay?: number) => {
     stopPolling();
-    for (const row of held.current.values()) void settle(row, 'release', delay);
-  }, [stopPolling, settle]);
+    void settleAll([...held.current.values()], 'release', delay);
+  }, [stopPolling, settleAll]);
   useEffect(() => {
     // The delay keeps the page's last poll from receiving a released message again.
     const leave = () => stop(pollSeconds + 1);
@@ -141,8 +152,8 @@ export function useConsuming(project: string, queue: string) {
   }, [stop]);
 
   const lapse = useCallback((now: number) => {
-    for (const row of held.current.values()) if (row.deadline <= now) void settle(row, 'release');
-  }, [settle]);
+    void settleAll([...held.current.values()].filter((row) => row.deadline <= now), 'release');
+  }, [settleAll]);
 
   return { ...state, start, stop, settle, lapse, clear: () => change((s) => ({ rows: s.rows.filter((r) => r.fate === 'held'), error: null })) };
 }
