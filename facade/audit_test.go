@@ -52,7 +52,7 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 		body, token := rt.body(), "manager"
 		if rt.needs == "operate" {
 			token = "operator"
-			_ = fakeTenants{f}.Create(t.Context(), tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}) // an earlier route may have deleted it
+			_ = fakeTenants{f}.CreateOnce(t.Context(), tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}, "") // an earlier route may have deleted it
 			body = operators(project)[rt.method+" "+rt.path(project)]
 		}
 		f.recorded()

@@ -165,7 +165,7 @@ type fakeTenants struct{ *fake }
 func (fakeTenants) OfAccount(string) tenancy.ProjectID { return "" }
 func (fakeTenants) Refresh(context.Context) error      { return nil }
 
-func (f fakeTenants) Create(_ context.Context, p tenancy.Project) error {
+func (f fakeTenants) CreateOnce(_ context.Context, p tenancy.Project, _ string) error {
 	if _, err := f.Project(p.ID); err == nil {
 		return fmt.Errorf("secret detail: %w", tenancy.ErrExists)
 	}
@@ -269,7 +269,7 @@ func (f *fake) Change(ctx context.Context, p tenancy.ProjectID, id string, by te
 	return f.changeKey(ctx, p, id, by, c)
 }
 
-func (f *fake) Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
+func (f *fake) Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration, _ string) (tenancy.AccessKey, accesskey.Secret, error) {
 	if err := f.recordKey("RotateKey"); f.rotateKey == nil {
 		return tenancy.AccessKey{}, "", err
 	}

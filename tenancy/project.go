@@ -3,6 +3,7 @@ package tenancy
 import (
 	"errors"
 	"fmt"
+	"time"
 )
 
 // ProjectID is 32 lower-case hexadecimal digits. All data of a project is stored and looked up under its ID.
@@ -183,3 +184,6 @@ func (l Limits) validateTopics() error {
 	}
 	return nil
 }
+
+// RetryWindow is for how long the retry of a request gets the project or the secret that the request has created.
+const RetryWindow = 2 * time.Minute

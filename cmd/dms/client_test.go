@@ -218,6 +218,15 @@ func testKeysAndProfiles(t *testing.T, q, connection string) {
 	id, login := key[2], "login limited --access-key "+key[2]+connection
 	succeeds(t, "- produce", "key show", id)
 	succeeds(t, "expires_at: null", "key update --expires-in 0", id)
+	for _, step := range [][2]string{
+		{"update --expires-in 48h", "the expiry was never, and is now 2"},
+		{"rotate", "the previous secret stays valid until 2"},
+		{"rotate", "has ended now, instead of at 2"},
+	} {
+		if _, _, stderr := execute(t, append(strings.Fields("key "+step[0]), id)...); !strings.Contains(stderr, step[1]) {
+			t.Errorf("key %s reports %q, want %q", step[0], stderr, step[1])
+		}
+	}
 	secret := strings.Fields(succeeds(t, "", "key rotate --overlap 0", id))[3]
 	expect(t, key[3], exitFailure, "invalid access key", login)
 	expect(t, secret, exitFailure, `not "other"`, login+" --project other")

@@ -146,9 +146,9 @@ type Tenants struct {
 	Nodes *noderpc.Endpoint
 }
 
-// Create creates a project, and has all nodes read it, so that they list it when the call returns.
-func (t Tenants) Create(ctx context.Context, p tenancy.Project) error {
-	err := t.Registry.Create(ctx, p)
+// CreateOnce creates a project, and has all nodes read it, so that they list it when the call returns.
+func (t Tenants) CreateOnce(ctx context.Context, p tenancy.Project, request string) error {
+	err := t.Registry.CreateOnce(ctx, p, request)
 	if err == nil {
 		_, _ = progressTopic.Call(ctx, t.Nodes, p.ID)
 	}

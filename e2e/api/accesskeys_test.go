@@ -111,6 +111,7 @@ func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 		everywhere(t, c, "the former secret", 401, queues, signedWith(t, k))
 		everywhere(t, c, "the latest secret", 200, queues, signedWith(t, next))
 	})
+	t.Run("a retry creates nothing twice", func(t *testing.T) { retriedCreations(t, c) })
 	t.Run("tokens die with their key, and by themselves", func(t *testing.T) { tokensDie(t, c, newKey, queues) })
 	t.Run("a limited key reaches its queue only", func(t *testing.T) { limitedKey(t, c, owner, newKey) })
 	t.Run("wrong signatures lock the key on the node", func(t *testing.T) {

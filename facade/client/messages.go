@@ -54,7 +54,7 @@ func (m Message) MarshalJSON() ([]byte, error) {
 
 type keyOfSend struct{}
 
-// WithKey makes a send idempotent: a key stores a message once within two minutes. A different request with that key is rejected.
+// WithKey makes a creation or a send idempotent: a key stores a message once within two minutes. A different request with that key is rejected.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, keyOfSend{}, key)
 }

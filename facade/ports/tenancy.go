@@ -24,8 +24,9 @@ type Tenants interface {
 	// OfAccount returns the project that has an AWS account number, or "". It reads the cache too, which Refresh updates.
 	OfAccount(account string) tenancy.ProjectID
 	Refresh(context.Context) error
-	// Create creates a project. If it exists, the error wraps tenancy.ErrExists.
-	Create(context.Context, tenancy.Project) error
+	// CreateOnce creates a project. If it exists, the error wraps tenancy.ErrExists, unless the same request has just created it.
+	// An empty request equals no other.
+	CreateOnce(ctx context.Context, p tenancy.Project, request string) error
 	// Change updates a project with a function, which may be called several times.
 	Change(context.Context, tenancy.ProjectID, func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error)
 	// Delete removes a project and all its data. It is idempotent.
@@ -102,7 +103,7 @@ type AccessKeys interface {
 	List(context.Context, tenancy.ProjectID) ([]tenancy.AccessKey, error)
 	Create(ctx context.Context, p tenancy.Project, by tenancy.Identity, k tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error)
 	Change(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, c tenancy.KeyChange) (tenancy.AccessKey, error)
-	Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error)
+	Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration, request string) (tenancy.AccessKey, accesskey.Secret, error)
 	Delete(ctx context.Context, p tenancy.ProjectID, id string) error
 }
 

@@ -98,7 +98,11 @@ func (a *Adapter) rotateAccessKey(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	k, secret, err := a.AccessKeys.Rotate(c.Context(), c.Project.ID, c.Item, c.Caller(), overlap)
+	request, err := requestDigest(c)
+	if err != nil {
+		return err
+	}
+	k, secret, err := a.AccessKeys.Rotate(c.Context(), c.Project.ID, c.Item, c.Caller(), overlap, request)
 	if err != nil {
 		return apierror.Unavailable(err)
 	}

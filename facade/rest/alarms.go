@@ -19,6 +19,11 @@ func (a *Adapter) createAlarm(c *middleware.Call, req api.NewAlarm) error {
 	if err != nil {
 		return err
 	}
+	request, err := requestDigest(c)
+	if err != nil {
+		return err
+	}
+	rule.ID = alarm.ID(request) // so that a retry names the same alarm
 	created, err := a.Alarms.CreateAlarm(c.Context(), c.Project.ID, rule)
 	if err != nil {
 		return err

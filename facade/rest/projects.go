@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"net/http"
 	"slices"
@@ -74,9 +73,11 @@ func (a *Adapter) showProject(c *middleware.Call, id tenancy.ProjectID) error {
 }
 
 func (a *Adapter) createProject(c *middleware.Call, req api.NewProject) error {
-	var random [16]byte
-	rand.Read(random[:])
-	id, err := tenancy.ParseProjectID(api.ValueOr(req.ID, hex.EncodeToString(random[:])))
+	request, err := requestDigest(c)
+	if err != nil {
+		return err
+	}
+	id, err := tenancy.ParseProjectID(api.ValueOr(req.ID, newProjectID(c)))
 	if err != nil {
 		return errcode.Wrap(errcode.BadProjectID, err)
 	}
@@ -85,31 +86,44 @@ func (a *Adapter) createProject(c *middleware.Call, req api.NewProject) error {
 		return err
 	}
 	c.Info.Object.Project = p.ID
-	if err := a.Tenants.Create(c.Context(), p); err != nil {
+	err = a.Tenants.CreateOnce(c.Context(), p, request)
+	if keyHasChosenID := request != "" && req.ID == nil; keyHasChosenID && errors.Is(err, tenancy.ErrExists) {
+		return errcode.Errorf(errcode.KeyReused, "this Idempotency-Key has already created the project %s", p.ID)
+	}
+	if err != nil {
 		return projectError(err)
 	}
 	recordProject(c, nil, p)
 	item := newProjectItem(p)
 	if req.FirstKey {
-		key, err := a.createFirstKey(c, p)
+		key, err := a.createFirstKey(c, p, request)
 		if err != nil {
-			return &errcode.Error{Code: errcode.Unavailable, Err: err, Message: "project " + string(p.ID) + " was created, but its key was not; delete the project and create it again"}
+			remedy := "delete the project and create it again"
+			if request != "" {
+				remedy = "retry the request"
+			}
+			return &errcode.Error{Code: errcode.Unavailable, Err: err, Message: "project " + string(p.ID) + " was created, but its key was not; " + remedy}
 		}
 		item.AccessKey = &key
 	}
 	return c.JSON(http.StatusCreated, item)
 }
 
+// newProjectID derives the ID from the request's idempotency key, so that all its attempts name one project. Otherwise it is random.
+func newProjectID(c *middleware.Call) string {
+	return callerDigest(c, cmp.Or(c.Request.Header.Get("Idempotency-Key"), rand.Text()))
+}
+
 // createFirstKey creates a manager key in the project that this request has just created, and records that in the project's own
 // audit trail. Like any key, it expires no later than the access key that creates it.
-func (a *Adapter) createFirstKey(c *middleware.Call, p tenancy.Project) (api.AccessKey, error) {
+func (a *Adapter) createFirstKey(c *middleware.Call, p tenancy.Project, request string) (api.AccessKey, error) {
 	scope := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Manager}}
 	by := c.Caller()
 	by.Grants = map[tenancy.ProjectID]tenancy.Grant{p.ID: scope.Grant(p.Name)}
 	if err := a.Audit.Ready(c.Context(), p.ID); err != nil {
 		return api.AccessKey{}, err
 	}
-	key, secret, err := a.AccessKeys.Create(c.Context(), p, by, tenancy.NewAccessKey{Description: "first key", KeyScope: scope})
+	key, secret, err := a.AccessKeys.Create(c.Context(), p, by, tenancy.NewAccessKey{Description: "first key", KeyScope: scope, Request: request})
 	if err != nil {
 		return api.AccessKey{}, err
 	}

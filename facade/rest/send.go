@@ -7,7 +7,6 @@ import (
 	"math"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -97,20 +96,6 @@ func (a *Adapter) deduplicate(c *middleware.Call, req sendRequest, key string) e
 		m.Once = service.DeduplicationKey(q, sqsqueue.Content{DeduplicationID: id, GroupID: m.GroupKey})
 	}
 	return nil
-}
-
-// idempotencyKey returns the request's idempotency key, or "" if it has none.
-func idempotencyKey(h http.Header) (string, error) {
-	values := h.Values("Idempotency-Key")
-	if len(values) == 0 {
-		return "", nil
-	}
-	key := values[0]
-	bad := func(r rune) bool { return r < 0x21 || r > 0x7e }
-	if len(values) > 1 || len(key) < 1 || len(key) > 255 || strings.ContainsFunc(key, bad) {
-		return "", errcode.Errorf(errcode.BadRequest, "Idempotency-Key must be given once, with 1 to 255 visible ASCII characters")
-	}
-	return key, nil
 }
 
 // newSendResult has one element for each message, in order.

@@ -128,8 +128,17 @@ func (r *Rules) Alarm(ctx context.Context, project tenancy.ProjectID, id alarm.I
 	return withoutSecrets(rule), state, unavailable(err)
 }
 
+// CreateAlarm stores a rule, under a random ID if it has none. If a rule with its ID exists, that is returned unchanged.
 func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule alarm.Rule) (alarm.Rule, error) {
-	rule.ID = alarm.NewID()
+	var former kv.Record
+	if rule.ID != "" {
+		existing, record, err := r.get(ctx, project, rule.ID)
+		if !errors.Is(err, &errcode.Error{Code: errcode.AlarmNotFound}) {
+			return withoutSecrets(existing), err
+		}
+		former = record
+	}
+	rule.ID = cmp.Or(rule.ID, alarm.NewID())
 	rule.Created = r.now().UTC().Truncate(time.Millisecond)
 	rule.Changed = rule.Created
 	if err := cmp.Or(r.CheckAlarm(rule), r.checkNewSecrets(project, rule, alarm.Rule{})); err != nil {
@@ -140,7 +149,7 @@ func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule
 	}
 	r.nameScope(ctx, project, &rule, alarm.Rule{})
 	r.sealSecrets(project, &rule)
-	if err := r.write(ctx, project, rule, kv.Record{}); err != nil {
+	if err := r.write(ctx, project, rule, former); err != nil {
 		return withoutSecrets(rule), unavailable(err)
 	}
 	return withoutSecrets(rule), r.undoIfOverLimit(ctx, project, rule.ID)

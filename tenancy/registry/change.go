@@ -32,14 +32,29 @@ func (r *Registry) Put(ctx context.Context, p tenancy.Project) error {
 
 // Create creates a project. If it exists, also if it is only half created, the error wraps tenancy.ErrExists.
 func (r *Registry) Create(ctx context.Context, p tenancy.Project) error {
+	return r.CreateOnce(ctx, p, "")
+}
+
+// CreateOnce is Create for a request that may be retried. If the same request has just created the project, it completes the
+// creation and succeeds. An empty request equals no other.
+func (r *Registry) CreateOnce(ctx context.Context, p tenancy.Project, request string) error {
 	if _, err := tenancy.ParseProjectID(string(p.ID)); err != nil {
 		return fmt.Errorf("create project: %w", err)
 	}
-	_, err := r.change(ctx, p.ID, func(e entry) (tenancy.Project, error) {
-		if e.rec != nil {
-			return p, tenancy.ErrExists
+	err := r.edit(ctx, p.ID, func(ctx context.Context, e entry) error {
+		switch {
+		case e.rec == nil:
+			if err := p.Limits.Validate(); err != nil {
+				return err
+			}
+			return r.put(ctx, p, e, request)
+		case !e.rec.justCreatedBy(request):
+			return tenancy.ErrExists
+		case e.settled():
+			return nil
 		}
-		return p, p.Limits.Validate()
+		_, err := r.settle(ctx, p.ID, e)
+		return err
 	})
 	if err != nil {
 		return fmt.Errorf("create project %s: %w", p.ID, explain(err))
@@ -77,7 +92,7 @@ func (r *Registry) change(ctx context.Context, id tenancy.ProjectID, f func(entr
 		if p, err = f(e); err != nil {
 			return err
 		}
-		return r.put(ctx, p, e)
+		return r.put(ctx, p, e, "")
 	})
 	return p, err
 }
@@ -114,9 +129,9 @@ func (r *Registry) edit(ctx context.Context, id tenancy.ProjectID, f func(contex
 	})
 }
 
-// put writes the project over the record of the entry, and settles it.
-func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
-	rec := record{Created: time.Now().UTC(), BoundOnly: r.opts.BoundOnly[p.ID]}
+// put writes the project over the record of the entry, and settles it. request is stored with a new project.
+func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry, request string) error {
+	rec := record{Created: time.Now().UTC(), Request: request, BoundOnly: r.opts.BoundOnly[p.ID]}
 	if e.rec != nil {
 		if e.rec.Deleting {
 			return fmt.Errorf("%w: it is being deleted", tenancy.ErrNoProject)

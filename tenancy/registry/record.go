@@ -22,6 +22,7 @@ type record struct {
 	RestoreID string    `json:"restore_id,omitempty"` // random, of the latest restore
 	Kept      Kept      `json:"kept,omitzero"`        // while Restoring, and in the copy of a move
 	Created   time.Time `json:"created"`
+	Request   string    `json:"request,omitempty"` // digest of the request that created the project, if that can be retried
 
 	// Delivery is always written as true. Without it, a node of 0.7.0 would not reseal the secrets of HTTP targets.
 	Delivery bool `json:"delivery,omitempty"`
@@ -33,6 +34,12 @@ type record struct {
 	MovedTo string            `json:"moved_to,omitempty"`
 
 	stored.UnknownFields
+}
+
+// justCreatedBy reports whether a request is a retry of the one that created the project. The time is limited because such a
+// retry also gets the project's first key, and operators have no access to a project that is in use.
+func (r *record) justCreatedBy(request string) bool {
+	return request != "" && request == r.Request && !r.Deleting && time.Since(r.Created) < tenancy.RetryWindow
 }
 
 type plainRecord record

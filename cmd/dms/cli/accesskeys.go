@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"cmp"
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -26,7 +29,8 @@ func newKey() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.issueSecret("/access-keys", body)
+		_, err = s.issueSecret("/access-keys", body)
+		return err
 	}, "dms key create --role producer --description shop --expires-in 90d", "dms key create --queue orders --permission observe,consume",
 		"dms key create --queue orders --permission produce --basic-auth")
 	o.flags(create, "producer", "consumer")
@@ -39,7 +43,7 @@ func newKey() *cobra.Command {
 		if reflect.ValueOf(body).IsZero() {
 			return errNoChange
 		}
-		return s.showResponse(http.MethodPatch, keyPath(args[0]), body)
+		return s.updateKey(args[0], body)
 	}, `dms key update "$KEY" --expires-in 24h`)
 	change.flags(update)
 	var overlap time.Duration
@@ -47,9 +51,11 @@ func newKey() *cobra.Command {
 		if args[0] == string(keyring.Sealing) || args[0] == string(keyring.Store) {
 			return Usage(`"dms key" manages access keys; rotate a key of the cluster with "dms keys rotate"`)
 		}
-		return s.issueSecret(keyPath(args[0])+"/rotate", object{"overlap_seconds": overlap.Seconds()})
+		return s.rotateKey(args[0], overlap)
 	}, `dms key rotate "$KEY" --overlap 1h`)
 	rotate.Flags().DurationVar(&overlap, "overlap", 24*time.Hour, "how long the previous secret stays valid")
+	rotate.Long = `Rotate an access key's secret. A key has at most two secrets, so a secret that is still in the
+overlap of an earlier rotation ends at once.`
 	remove := call("delete KEY", "Delete an access key and revoke its tokens, or revoke temporary credentials", func(s *session, args []string) error {
 		return s.delete(keyPath(args[0]), newDeletion("access key %q", args[0]))
 	}, `dms key delete "$KEY"`)
@@ -62,15 +68,73 @@ func newKey() *cobra.Command {
 
 func keyPath(id string) string { return "/access-keys/" + url.PathEscape(id) }
 
-func (s *session) issueSecret(path string, body any) error {
-	var key struct {
+// issueSecret creates or rotates a key, and shows its secret.
+func (s *session) issueSecret(path string, body any) (key api.AccessKey, _ error) {
+	response, err := s.postOnce(path, body)
+	if err != nil {
+		return key, err
+	}
+	if err := json.Unmarshal(response, &key); err != nil {
+		return key, fmt.Errorf("decode the response: %w", err)
+	}
+	shown := struct {
 		ID     string `json:"id"`
 		Secret string `json:"secret"`
+	}{key.ID, key.Secret}
+	return key, s.Show(shown, [][]string{{"ID", "SECRET"}, {key.ID, key.Secret}})
+}
+
+// updateKey also reports the former and the new expiry, because --expires-in can shorten a key's lifetime.
+func (s *session) updateKey(id string, change api.KeyChange) error {
+	if !change.Expires.Given {
+		return s.showResponse(http.MethodPatch, keyPath(id), change)
 	}
-	if err := s.Call(s.cmd.Context(), http.MethodPost, path, body, &key); err != nil {
+	var before, after api.AccessKey
+	if err := s.Call(s.cmd.Context(), http.MethodGet, keyPath(id), nil, &before); err != nil {
 		return err
 	}
-	return s.Show(key, [][]string{{"ID", "SECRET"}, {key.ID, key.Secret}})
+	var response json.RawMessage
+	if err := s.Call(s.cmd.Context(), http.MethodPatch, keyPath(id), change, &response); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(response, &after); err != nil {
+		return fmt.Errorf("decode the response: %w", err)
+	}
+	s.cmd.PrintErrf("dms: the expiry was %s, and is now %s\n", expiryOf(before), expiryOf(after))
+	return s.showDetails(response)
+}
+
+func expiryOf(key api.AccessKey) string { return cmp.Or(moment(api.Value(key.Expires)), "never") }
+
+// rotateKey also reports when each of the former secrets ends.
+func (s *session) rotateKey(id string, overlap time.Duration) error {
+	var before api.AccessKey
+	if err := s.Call(s.cmd.Context(), http.MethodGet, keyPath(id), nil, &before); err != nil {
+		return err
+	}
+	after, err := s.issueSecret(keyPath(id)+"/rotate", object{"overlap_seconds": overlap.Seconds()})
+	if err != nil {
+		return err
+	}
+	rotated := api.Value(after.Rotated)
+	if end := formerSecretEnd(before); end.After(rotated) {
+		s.cmd.PrintErrf("dms: the secret from before the rotation of %s has ended now, instead of at %s\n", moment(api.Value(before.Rotated)), moment(end))
+	}
+	if end := formerSecretEnd(after); end.After(rotated) {
+		s.cmd.PrintErrf("dms: the previous secret stays valid until %s\n", moment(end))
+	} else {
+		s.cmd.PrintErrln("dms: the previous secret has ended")
+	}
+	return nil
+}
+
+// formerSecretEnd returns when the secret from before a key's last rotation ends, or the zero time if there is none.
+func formerSecretEnd(key api.AccessKey) time.Time {
+	end := api.Value(key.OverlapEnds)
+	if key.Expires != nil && key.Expires.Before(end) {
+		return *key.Expires
+	}
+	return end
 }
 
 type keyOptions struct {

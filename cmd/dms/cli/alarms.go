@@ -34,7 +34,15 @@ func newAlarm() *cobra.Command {
 		return s.showResponse(http.MethodGet, path, nil)
 	}), "dms alarm show backlog")
 	create := call("create FILE", "Create an alarm from a JSON definition", func(s *session, args []string) error {
-		return s.sendFile(http.MethodPost, "/alarms", args[0])
+		body, err := s.readJSON(args[0])
+		if err != nil {
+			return err
+		}
+		created, err := s.postOnce("/alarms", body)
+		if err != nil {
+			return err
+		}
+		return s.showDetails(created)
 	}, "dms alarm create backlog.json")
 	create.Long = `Create an alarm from a JSON file (- for standard input), such as:
 

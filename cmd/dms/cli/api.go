@@ -37,15 +37,24 @@ func newAPI() *cobra.Command {
 
 // sendFile is showResponse with the JSON in a file as the body.
 func (s *session) sendFile(method, path, file string) error {
+	body, err := s.readJSON(file)
+	if err != nil {
+		return err
+	}
+	return s.showResponse(method, path, body)
+}
+
+// readJSON reads a file, or standard input, and names the line of a syntax error.
+func (s *session) readJSON(file string) (json.RawMessage, error) {
 	text, err := interruptible(s.cmd.Context(), func() (string, error) { return readFile(file, s.cmd.InOrStdin()) })
 	if err != nil {
-		return fmt.Errorf("file %s: %w", file, err)
+		return nil, fmt.Errorf("file %s: %w", file, err)
 	}
 	var body json.RawMessage
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), &body)); ok {
-		return fmt.Errorf("file %s: line %d: invalid JSON: %w", file, 1+strings.Count(text[:max(e.Offset-1, 0)], "\n"), e)
+		return nil, fmt.Errorf("file %s: line %d: invalid JSON: %w", file, 1+strings.Count(text[:max(e.Offset-1, 0)], "\n"), e)
 	}
-	return s.showResponse(method, path, body)
+	return body, nil
 }
 
 func newToken() *cobra.Command {

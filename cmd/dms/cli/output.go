@@ -233,6 +233,11 @@ func showView[T any](s *session, method, path string, body any, describe func(T)
 	if err := s.Call(s.cmd.Context(), method, path, body, &response); err != nil {
 		return err
 	}
+	return showDescribed(s, response, describe)
+}
+
+// showDescribed shows a response unchanged, or for people as its view.
+func showDescribed[T any](s *session, response json.RawMessage, describe func(T) view) error {
 	var decoded T
 	if err := json.Unmarshal(response, &decoded); err != nil {
 		return fmt.Errorf("decode the response: %w", err)

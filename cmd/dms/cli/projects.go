@@ -45,7 +45,11 @@ func newProject() *cobra.Command {
 			}
 			s.cmd.PrintErrf("warning: %v; commands will need the ID\n", err)
 		}
-		return showView(s, http.MethodPost, projectsPath, api.NewProject{ID: ifChanged(s, "id", o.id), FirstKey: o.firstKey, ProjectChange: body}, describeProject)
+		created, err := s.postOnce(projectsPath, api.NewProject{ID: ifChanged(s, "id", o.id), FirstKey: o.firstKey, ProjectChange: body})
+		if err != nil {
+			return err
+		}
+		return showDescribed(s, created, describeProject)
 	}, "dms project create shop --first-key --stored 2GiB")
 	create.Long = `Create a project. Quotas default to tenants.limits in the configuration. Operators cannot
 create keys in an existing project: use --first-key, or grant access through your identity

@@ -24,8 +24,8 @@ const MaxOverlap = 7 * 24 * time.Hour
 // changeAttempts is how often a change is tried when other nodes change the same record.
 const changeAttempts = 10
 
-// repeatFor is for how long the repetition of a request gets the secret of the key that the request has created.
-const repeatFor = 2 * time.Minute
+// errRotated ends a change without a write, because an earlier attempt of the request has rotated the key.
+var errRotated = errors.New("the request has already rotated the key")
 
 // Create creates a key and returns its secret, which cannot be read later. The key cannot exceed the caller's permissions, nor outlive the
 // caller's access key.
@@ -46,7 +46,7 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", p.ID, by.Issuer, by.Subject, n.Request))
 		id = base32.StdEncoding.EncodeToString(sum[:])[:idLength]
 		switch e, err := s.find(ctx, p.ID, id); {
-		case err == nil && e.unusable == nil && e.rec.Generation == 0 && now.Sub(e.rec.Created) < repeatFor:
+		case err == nil && e.unusable == nil && e.rec.Generation == 0 && now.Sub(e.rec.Created) < tenancy.RetryWindow:
 			return e.describe(id, time.Time{}), e.key.Secret, nil
 		case err == nil:
 			return tenancy.AccessKey{}, "", errcode.Errorf(errcode.KeyReused, "this request has already created the access key %s; rotate it to get a secret", id)
@@ -130,9 +130,13 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 			if !c.Expires.IsZero() && !c.Expires.After(now) {
 				return errcode.Errorf(errcode.BadManageBody, "the expiry time is in the past: delete the key instead")
 			}
-			var err error
-			if rec.Expires, err = s.boundedEnd(by, *c.Expires, now); err != nil {
+			expires, err := s.boundedEnd(by, *c.Expires, now)
+			if err != nil {
 				return err
+			}
+			// A request to remove the expiry never brings it forward.
+			if shortensUnasked := c.Expires.IsZero() && outlives(rec.Expires, expires); !shortensUnasked {
+				rec.Expires = expires
 			}
 		}
 		holder := tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{project: was.Grant("")}}
@@ -148,8 +152,8 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 }
 
 // Rotate returns a key's new secret. The old one, with its tokens, stays valid for the overlap or until the key expires; an even older one
-// expires now. A caller cannot rotate a key that outlives its own.
-func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
+// expires now. A caller cannot rotate a key that outlives its own. If request is set, it identifies the request, whose retry gets the same secret.
+func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration, request string) (tenancy.AccessKey, accesskey.Secret, error) {
 	if overlap < 0 || overlap > MaxOverlap {
 		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds (7d)", int(MaxOverlap/time.Second))
 	}
@@ -159,6 +163,10 @@ func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string
 		if err := s.checkEndsWith(by, rec.Expires, now, "rotate"); err != nil {
 			return err
 		}
+		if request != "" && request == rec.RotationRequest {
+			return errRotated
+		}
+		rec.RotationRequest = request
 		rec.Former, rec.FormerUntil = nil, time.Time{}
 		if overlap > 0 {
 			rec.Former, rec.FormerUntil = rec.Secret, now.Add(overlap)
@@ -168,7 +176,12 @@ func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string
 		rec.Secret = s.boxes.Append(nil, []byte(secret), bound(project, id, rec.Generation))
 		return nil
 	})
-	if err != nil {
+	switch {
+	case errors.Is(err, errRotated) && now.Sub(e.rec.Rotated) < tenancy.RetryWindow:
+		secret = e.key.Secret
+	case errors.Is(err, errRotated):
+		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.KeyReused, "this request has already rotated the access key %s; use another Idempotency-Key to rotate it again", id)
+	case err != nil:
 		return tenancy.AccessKey{}, "", err
 	}
 	return e.describe(id, s.lastUsed(id)), secret, nil
@@ -206,7 +219,8 @@ func (s *Store) DeleteAll(ctx context.Context, project tenancy.ProjectID) error 
 	return nil
 }
 
-// change reads a record, edits it and writes it, again if another node has changed it meanwhile.
+// change reads a record, edits it and writes it, again if another node has changed it meanwhile. If edit fails, it returns the
+// unchanged entry with that error.
 func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, edit func(*record, tenancy.KeyScope) error) (entry, error) {
 	for range changeAttempts {
 		e, err := s.find(ctx, project, id)
@@ -221,7 +235,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 		}
 		rec := *e.rec
 		if err := edit(&rec, e.scope); err != nil {
-			return entry{}, err
+			return e, err
 		}
 		if e, err = s.save(ctx, id, e.revision, rec); err == nil {
 			return e, nil

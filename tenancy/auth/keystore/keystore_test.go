@@ -103,7 +103,7 @@ func TestANewKeyAndANewSecretWorkEverywhereAtOnce(t *testing.T) {
 			if _, _, err := v.VerifySecret(k.ID, string(secret), "192.0.2.1"); err != nil {
 				t.Fatalf("the other node, right after the key was made: %v", err)
 			}
-			if _, secret, err = one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0); err != nil {
+			if _, secret, err = one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0, ""); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -125,7 +125,7 @@ func TestKeysOfAnotherProjectDoNotExist(t *testing.T) {
 	k, secret := mustCreate(t, store, p, roles(tenancy.Viewer))
 	text := "mine"
 	_, change := store.Change(t.Context(), other.ID, k.ID, manager(other.ID), tenancy.KeyChange{Description: &text})
-	_, _, rotate := store.Rotate(t.Context(), other.ID, k.ID, manager(other.ID), 0)
+	_, _, rotate := store.Rotate(t.Context(), other.ID, k.ID, manager(other.ID), 0, "")
 	for what, err := range map[string]error{"change": change, "rotate": rotate, "delete": store.Delete(t.Context(), other.ID, k.ID)} {
 		if !isCode(err, errcode.AccessKeyNotFound) {
 			t.Errorf("%s: %v", what, err)
@@ -151,7 +151,7 @@ func TestRotationLeavesTheFormerSecretForItsOverlap(t *testing.T) {
 	k, first := mustCreate(t, one, p, roles(tenancy.Viewer))
 	rotate := func(overlap time.Duration) accesskey.Secret {
 		t.Helper()
-		got, secret, err := two.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap)
+		got, secret, err := two.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +180,7 @@ func TestRotationLeavesTheFormerSecretForItsOverlap(t *testing.T) {
 	fourth := rotate(0)
 	check("without overlap", map[accesskey.Secret]bool{first: false, second: false, third: false, fourth: true})
 	for _, overlap := range []time.Duration{-1, MaxOverlap + 1} {
-		if _, _, err := one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap); !isCode(err, errcode.BadManageBody) {
+		if _, _, err := one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap, ""); !isCode(err, errcode.BadManageBody) {
 			t.Errorf("an overlap of %s: %v", overlap, err)
 		}
 	}
@@ -209,7 +209,7 @@ func TestAKeyGivesNoMoreThanItsMakerHas(t *testing.T) {
 	}
 	// Nor does anybody get there by way of a key that is there.
 	less := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Viewer}}
-	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0); !isCode(err, errcode.AccessDenied) {
+	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0, ""); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a manager gets the secret of an operator's key: %v", err)
 	}
 	if _, err := store.Change(t.Context(), p.ID, k.ID, manager(p.ID), tenancy.KeyChange{Scope: &less}); !isCode(err, errcode.AccessDenied) {
@@ -340,7 +340,7 @@ func TestConfiguredKeysAreListedAndStay(t *testing.T) {
 	if list[0].LastUsed.IsZero() || !list[1].LastUsed.IsZero() {
 		t.Errorf("last uses are %s and %s", list[0].LastUsed, list[1].LastUsed)
 	}
-	_, _, rotate := store.Rotate(t.Context(), p.ID, configured.ID, manager(p.ID), 0)
+	_, _, rotate := store.Rotate(t.Context(), p.ID, configured.ID, manager(p.ID), 0, "")
 	for what, err := range map[string]error{"delete": store.Delete(t.Context(), p.ID, configured.ID), "rotate": rotate} {
 		if !isCode(err, errcode.AccessKeyFixed) {
 			t.Errorf("%s: %v", what, err)

@@ -21,11 +21,11 @@ func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
 		return id
 	}
 	expiring, permanent, replaced := key(tenancy.Manager, soon), key(tenancy.Manager, time.Time{}), key(tenancy.Manager, time.Time{})
-	if _, _, err := store.Rotate(ctx, p.ID, replaced.KeyID, permanent, time.Hour); err != nil {
+	if _, _, err := store.Rotate(ctx, p.ID, replaced.KeyID, permanent, time.Hour, ""); err != nil {
 		t.Fatal(err)
 	}
 	rotate := func(by tenancy.Identity, id string) error {
-		_, _, err := store.Rotate(ctx, p.ID, id, by, MaxOverlap)
+		_, _, err := store.Rotate(ctx, p.ID, id, by, MaxOverlap, "")
 		return err
 	}
 	change := func(c tenancy.KeyChange) func(tenancy.Identity, string) error {
@@ -79,8 +79,22 @@ func TestARepeatedRequestCreatesNoSecondKey(t *testing.T) {
 	if k, _, err := one.Create(t.Context(), p, other, n); err != nil || k.ID == first.ID {
 		t.Errorf("another caller got the key %s, %v", k.ID, err)
 	}
-	s.pass(repeatFor)
+	s.pass(tenancy.RetryWindow)
 	if _, late, err := one.Create(t.Context(), p, manager(p.ID), n); late != "" || !isCode(err, errcode.KeyReused) {
 		t.Errorf("a late repetition: %v", err)
+	}
+}
+
+func TestRemovingAnExpiryNeverBringsItForward(t *testing.T) {
+	s := newService()
+	store, p := s.open(t, 0, nil), enginetest.NewProject()
+	n := roles(tenancy.Viewer)
+	n.Expires = s.now().Add(1000 * time.Hour).UTC().Truncate(time.Second)
+	k, _ := mustCreate(t, store, p, n)
+	temporary := manager(p.ID)
+	temporary.Session = &tenancy.RoleSession{Expires: s.now().Add(time.Hour)}
+	changed, err := store.Change(t.Context(), p.ID, k.ID, temporary, tenancy.KeyChange{Expires: new(time.Time)})
+	if err != nil || !changed.Expires.Equal(n.Expires) {
+		t.Errorf("got %v and %v, want %v", changed.Expires, err, n.Expires)
 	}
 }

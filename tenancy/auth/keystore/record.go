@@ -29,6 +29,8 @@ type record struct {
 	Former      []byte              `json:"former,omitempty"` // the secret before the last rotation, sealed
 	FormerUntil time.Time           `json:"former_until,omitzero"`
 	BasicAuth   bool                `json:"basic_auth,omitempty"`
+	// RotationRequest is the digest of the request for the last rotation, if that can be retried.
+	RotationRequest string `json:"rotation_request,omitempty"`
 
 	stored.UnknownFields
 }

@@ -150,7 +150,7 @@ func TestTokensOfAKeyAreWhatTheKeyIs(t *testing.T) {
 	if _, err := store.Current(stolen); !errors.Is(err, tenancy.ErrUnauthenticated) {
 		t.Errorf("for another project than the key's: %v", err)
 	}
-	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), time.Hour); err != nil {
+	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), time.Hour, ""); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := current(); err != nil {

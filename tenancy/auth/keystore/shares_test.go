@@ -93,7 +93,7 @@ func TestTombstonesLimitOnlyTheCreationOfKeys(t *testing.T) {
 	if _, _, err := one.Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); !isCode(err, errcode.TooManyRequests) {
 		t.Errorf("create: %v", err)
 	}
-	_, _, err := one.Rotate(t.Context(), p.ID, second.ID, manager(p.ID), 0)
+	_, _, err := one.Rotate(t.Context(), p.ID, second.ID, manager(p.ID), 0, "")
 	must(t, err)
 	must(t, one.DeleteAll(t.Context(), p.ID))
 	mustCreate(t, one, enginetest.NewProject(), roles(tenancy.Viewer))

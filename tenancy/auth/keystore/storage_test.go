@@ -91,7 +91,7 @@ func TestStoredSecretsAreSealedAnew(t *testing.T) {
 	before := s.open(t, 0, with(1))
 	plain, plainSecret := mustCreate(t, before, p, roles(tenancy.Viewer))
 	rotated, former := mustCreate(t, before, p, roles(tenancy.Viewer))
-	_, latter, err := before.Rotate(t.Context(), p.ID, rotated.ID, manager(p.ID), time.Hour)
+	_, latter, err := before.Rotate(t.Context(), p.ID, rotated.ID, manager(p.ID), time.Hour, "")
 	if err != nil {
 		t.Fatal(err)
 	}

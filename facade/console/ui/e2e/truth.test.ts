@@ -181,6 +181,24 @@ test('an expired key says so, and works again once it is extended or rotated', a
   await s.page.getByText('Expired', { exact: true }).waitFor({ state: 'detached' });
 });
 
+test('Extend adds to the lifetime of a key, and a second Rotate names the secret that it ends', async () => {
+  const day = 86_400_000;
+  const expires = Math.floor(Date.now() / day) * day + 1000 * day;
+  const key = await w.api<AccessKeyWithSecret>('/access-keys', { roles: ['producer'], expires_at: new Date(expires).toISOString() });
+  await go('/access-keys');
+  await s.click(`Extend ${key.id}`);
+  for (const text of ['Current expiry', 'New expiry']) await s.shows(text, s.dialog);
+  await s.shows(String(new Date(expires).getFullYear()), s.dialog);
+  await s.confirm('Extend');
+  expect(Date.parse((await w.api<AccessKeyWithSecret>(`/access-keys/${key.id}`)).expires_at!)).toBe(expires + 90 * day);
+
+  await w.api(`/access-keys/${key.id}/rotate`, {});
+  await go('/access-keys');
+  await s.click(`Rotate ${key.id}`);
+  await s.shows('The current one remains valid until', s.dialog);
+  await s.shows('ends at once', s.dialog);
+});
+
 test('a webhook that was imported without its secret is failing in every list, before any message', async () => {
   await w.api('/definitions', { queues: [{ name: 'imported', groups: [{ name: 'hook', target: { url: await brokenWebhook(500) } }] }] });
   await go('/');

@@ -1,8 +1,10 @@
+import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import Multiselect from '@cloudscape-design/components/multiselect';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
@@ -14,8 +16,9 @@ import { listKeys, listQueues } from '../api/queries';
 import type { AccessKey, AccessKeyWithSecret, NewAccessKey, Role } from '../api/types';
 import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
+import { useFormat } from '../app/words';
 import { useT } from '../i18n';
-import { hasExpired, sendsOnly } from '../lib/accesskey';
+import { endOfSecret, hasExpired, rotationOverlap, sendsOnly } from '../lib/accesskey';
 import { randomID } from '../lib/browser';
 import { displayName } from '../lib/queuekind';
 import { useLive } from '../live/live';
@@ -78,7 +81,7 @@ function Keys() {
         empty={<Empty title={t('keys2.none')} text={t('keys2.nonetext')}><Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button></Empty>}
       />
       {open?.what === 'create' && <CreateKey onClose={() => setOpen(null)} onCreated={setSecret} />}
-      {(open?.what === 'extend' || open?.what === 'rotate') && <RenewKey accessKey={open.key!} rotate={open.what === 'rotate'} onRotated={setSecret} onClose={() => setOpen(null)} />}
+      {(open?.what === 'extend' || open?.what === 'rotate') && <RenewKey accessKey={keys.data?.access_keys.find((k) => k.id === open.key!.id) ?? open.key!} rotate={open.what === 'rotate'} onRotated={setSecret} onClose={() => setOpen(null)} />}
       {open?.what === 'delete' && (
         <Dialog
           title={t('keys2.delete')}
@@ -99,38 +102,50 @@ function Keys() {
   );
 }
 
-/** useExpiry is the field for a key's lifetime from now on. */
-function useExpiry() {
+/** useExpiry is the field for a key's lifetime. With a key, the days are added to what remains of that key's. */
+function useExpiry(extended?: AccessKey) {
   const t = useT();
   const [days, setDays] = useState('90');
-  const [now] = useState(Date.now);
+  // It is fixed, so that a retry sends the same date.
+  const [start] = useState(() => Math.max(Date.now(), extended?.expires_at ? Date.parse(extended.expires_at) : 0));
   const error = days && wrongDecimal(t, days, 0.001, 3650);
-  const at = days && !error ? new Date(now + Number(days) * 86_400_000).toISOString() : null;
-  return { at, error, field: <NumberField label={t('keys2.days')} hint={t('keys2.dayshint')} error={error} value={days} onChange={setDays} /> };
+  const at = days && !error ? new Date(start + Number(days) * 86_400_000).toISOString() : null;
+  return { at, error, field: <NumberField label={t(extended ? 'keys2.moredays' : 'keys2.days')} hint={t('keys2.dayshint')} error={error} value={days} onChange={setDays} /> };
 }
 
 /** RenewKey extends a key or rotates its secret. An expired key is extended after its rotation, which keeps the old secret invalid. */
 function RenewKey({ accessKey, rotate, onRotated, onClose }: { accessKey: AccessKey; rotate: boolean; onRotated: (k: AccessKeyWithSecret) => void; onClose: () => void }) {
   const t = useT();
+  const f = useFormat();
   const project = useProject();
   const client = useQueryClient();
-  const expiry = useExpiry();
-  const [expired] = useState(() => hasExpired(accessKey, Date.now()));
+  const expiry = useExpiry(accessKey);
+  const [now] = useState(Date.now);
+  const [expired] = useState(() => hasExpired(accessKey, now));
+  // With this key, a retry after a lost response does not rotate again, which would end the secret that is in use.
+  const [idempotencyKey] = useState(randomID);
   const extend = !rotate || expired;
   const path = `/access-keys/${accessKey.id}`;
   const rotation = { method: 'POST', path: `${path}/rotate`, ...(expired ? { body: JSON.stringify({ overlap_seconds: 0 }) } : {}) } as const;
   const extension = { method: 'PATCH', path, body: JSON.stringify({ expires_at: expiry.at }) } as const;
   const run = async () => {
-    const rotated = rotate && (await json<AccessKeyWithSecret>(project, rotation));
+    const rotated = rotate && (await json<AccessKeyWithSecret>(project, rotation, { headers: { 'Idempotency-Key': idempotencyKey } }));
     if (extend) await json(project, extension);
     if (rotated) onRotated(rotated);
     await client.invalidateQueries({ queryKey: ['keys'] });
   };
+  const earlierSecretEnds = accessKey.overlap_ends_at ? endOfSecret(accessKey, Date.parse(accessKey.overlap_ends_at)) : 0;
+  const dates = [
+    { label: t('keys2.oldexpiry'), value: accessKey.expires_at ? f.moment(accessKey.expires_at) : t('keys2.never') },
+    { label: t('keys2.newexpiry'), value: expiry.error ? '–' : expiry.at ? f.moment(expiry.at) : t('keys2.latest') },
+  ];
   const act = t(rotate ? 'keys2.rotate' : 'keys2.extend');
   return (
     <Dialog title={`${act} ${accessKey.id}`} act={act} blocked={marked(t, expiry.error)} code={{ request: rotate ? rotation : extension }} run={run} onClose={onClose}>
-      <span>{t(!rotate ? 'keys2.extendtext' : expired ? 'keys2.rotateexpired' : 'keys2.rotatetext')}</span>
+      {rotate && <span>{expired ? t('keys2.rotateexpired') : t('keys2.rotatetext', { until: f.moment(endOfSecret(accessKey, now + rotationOverlap)) })}</span>}
+      {rotate && earlierSecretEnds > now && <Alert type="warning">{t('keys2.rotateagain', { rotated: f.moment(accessKey.rotated_at), until: f.moment(earlierSecretEnds) })}</Alert>}
       {extend && expiry.field}
+      {extend && <KeyValuePairs columns={2} items={dates} />}
     </Dialog>
   );
 }

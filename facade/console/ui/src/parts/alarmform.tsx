@@ -15,6 +15,7 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, translate, useLocale, useT, type T } from '../i18n';
 import { round, writeValue } from '../lib/alarm';
+import { randomID } from '../lib/browser';
 import type { Locale } from '../lib/format';
 import { isSecret, isURL, newSecret } from '../lib/httptarget';
 import { displayName } from '../lib/queuekind';
@@ -122,8 +123,10 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     secret: url !== '' && !isSecret(secret, stored),
   };
   const suggesting = typed === undefined && threshold === '';
+  // With this key, a retry after a lost response creates no second alarm.
+  const [idempotencyKey] = useState(randomID);
   const run = async () => {
-    await json(project, request);
+    await json(project, request, { headers: { 'Idempotency-Key': idempotencyKey } });
     await client.invalidateQueries({ queryKey: ['alarms'] });
     flash({ type: 'success', content: t('alarms.saved') });
   };

@@ -6,6 +6,7 @@ import { useState } from 'react';
 import { json } from '../../api/http';
 import type { Project } from '../../api/types';
 import { useT, type Key } from '../../i18n';
+import { randomID } from '../../lib/browser';
 import { Dialog } from '../../parts/dialog';
 import { NumberField } from '../../parts/numberfield';
 import { marked, wrongDecimal, wrongNumber } from '../../parts/wrong';
@@ -32,6 +33,8 @@ export function EditProject({ project, all, onSaved, onClose }: { project: Proje
   const [name, setName] = useState(project?.name ?? '');
   const [edits, setEdits] = useState<Partial<Record<Limit, string>>>({});
   const [firstKey, setFirstKey] = useState(true);
+  // With this key, a retry after a lost response creates no second project.
+  const [idempotencyKey] = useState(randomID);
   const unit = (limit: Limit) => (limit === 'stored_bytes' ? gib : 1);
   const limits = Object.fromEntries((Object.entries(edits) as [Limit, string][]).filter(([, text]) => text !== '').map(([limit, text]) => [limit, Math.round(Number(text) * unit(limit))]));
   const fields = [
@@ -41,7 +44,7 @@ export function EditProject({ project, all, onSaved, onClose }: { project: Proje
   const body = { name, limits, first_key: project || !firstKey ? undefined : true };
   const request = { method: project ? 'PATCH' : 'POST', path: `/admin/v1/projects${project ? `/${project.id}` : ''}`, body: JSON.stringify(body) } as const;
   const run = async () => {
-    const saved = await json<Project>('', request);
+    const saved = await json<Project>('', request, { headers: { 'Idempotency-Key': idempotencyKey } });
     await client.invalidateQueries({ queryKey: ['projects'] });
     onSaved(saved);
   };
