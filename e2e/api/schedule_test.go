@@ -62,7 +62,7 @@ func (a twoAPIs) testScheduleAttributes() {
 	topic := a.topic("later")
 	for _, name := range []string{"DMS.delay", "DMS.DeliveryAt", "dms.Delay"} {
 		const entry = "MessageAttributes.entry.1."
-		a.equal(name+" in SQS", a.try("SendMessage", "QueueUrl", "scheduled", "MessageBody", "x", "MessageAttributes", with(name, "5")).Error, "InvalidParameterValue")
+		a.equal(name+" in SQS", a.try("SendMessage", "QueueUrl", "scheduled", "MessageBody", "x", "MessageAttributes", with(name, "5")).Error, "InvalidParameterValueException")
 		published := a.snsResponse(a.snsRequest("Publish", "TopicArn", topic, "Message", "x", entry+"Name", name, entry+"Value.DataType", "String", entry+"Value.StringValue", "5"))
 		a.equal(name+" in SNS", strings.Contains(published.Message, "reserved"), true)
 		a.rest.Must(400, "POST", queue+"/messages", `{"messages": [{"body": "x", "attributes": {"`+name+`": "5"}}]}`, nil)
