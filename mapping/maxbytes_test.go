@@ -52,7 +52,7 @@ func TestAFullQueueRejectsSendsUntilItIsConsumed(t *testing.T) {
 
 func TestDelayedMessagesCountTowardsMaxBytesAndAreNotHeldBackByIt(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, domain.NewQueue{MaxBytes: 35_000})
+	f := newFixture(t, domain.NewQueue{MaxBytes: 33_000})
 	if n := fillQueue(t, f.b, f.queue, 5*time.Second); n != 3 {
 		t.Fatalf("the queue has accepted %d messages, want 3", n)
 	}

@@ -23,7 +23,7 @@ func queueFaults() []fault {
 		want:  "fitted in 2 MiB",
 	}, {
 		name:  "the quota trusts a total that omits a node",
-		patch: insert("mapping/store/quota.go", "q.used = used", "used = all / schema.Replicas"),
+		patch: insert("mapping/quota/project.go", "q.used = used", "used = all / schema.Replicas"),
 		test:  "TestAQuotaHoldsWhileANodeIsDown",
 		want:  "fitted in 6 MiB",
 	}, {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -15,11 +16,20 @@ import (
 
 // retainedRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
 type retainedRequest struct {
-	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
-	Reread   bool   `json:"reread,omitempty"`    // the queue's record has changed, and its notification may be late
+	PurgedTo    uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
+	Reread      bool   `json:"reread,omitempty"`    // the queue's record has changed, and its notification may be late
+	WantSettled bool   `json:"want_settled,omitempty"`
+	PurgeDead   bool   `json:"purge_dead,omitempty"` // the queue is near its max_bytes, so acknowledged dead letters must go
 }
 
-func (h *Coordinator) getRetained(r retainedRequest, respond func(RetainedRange, error)) {
+type retainedResponse struct {
+	RetainedRange
+	// Settled has the messages that all groups have settled, if the request wants them. The retained range keeps those
+	// that follow an unsettled message, until copying that one is worthwhile.
+	Settled groupstate.SeqRanges `json:"settled,omitempty"`
+}
+
+func (h *Coordinator) getRetained(r retainedRequest, respond func(retainedResponse, error)) {
 	if r.PurgedTo > 0 {
 		h.recordPurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge
@@ -30,9 +40,29 @@ func (h *Coordinator) getRetained(r retainedRequest, respond func(RetainedRange,
 			h.startRemoving()
 		})
 	}
+	if r.PurgeDead && !h.space.purgesDead {
+		h.space.purgesDead = true
+		h.spawn(h.startRemoving)
+	}
 	h.stopIfFenced()
-	e := h.space.retained
-	h.whenJournaled(func(err error) { respond(e, err) })
+	response := retainedResponse{RetainedRange: h.space.retained}
+	if r.WantSettled {
+		response.Settled = h.settledByAllGroups()
+	}
+	h.whenJournaled(func(err error) { respond(response, err) })
+}
+
+// settledByAllGroups returns the messages that every group of the queue has settled. If the queue's record is not cached, it returns none
+// and reads the record for the next call. The caller holds h.mu.
+func (h *Coordinator) settledByAllGroups() groupstate.SeqRanges {
+	record := h.Q.CachedRecord()
+	if record == nil {
+		h.spawn(func() { _, _ = h.s.Store.FreshRecord(h.base, h.Q) }) // after a failure, the next call tries again
+	}
+	if record == nil || !h.allStarted(record) {
+		return nil
+	}
+	return h.settledByAllLocked()
 }
 
 // RetainedRangeOf reads a queue's retained range from its journal, without the list of copies. It starts no coordinator.
@@ -86,7 +116,9 @@ type Contents struct {
 func (s *Manager) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
 	e, err := s.retainedRangeOf(ctx, q)
 	if err == nil && e.Count > 0 {
-		e, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{})
+		var withCopies retainedResponse
+		withCopies, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{})
+		e = withCopies.RetainedRange
 	}
 	return Contents{e, s, q}, err
 }

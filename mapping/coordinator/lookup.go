@@ -9,6 +9,7 @@ import (
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/journal"
+	"dms/mapping/quota"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
@@ -16,7 +17,7 @@ import (
 
 // coordinatorLookup caches the location of one queue's coordinator.
 type coordinatorLookup struct {
-	usage queueUsage
+	usage quota.Queue
 
 	turn        jsclient.Turn             // held during a lookup, and while a coordinator opens on this node
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown

@@ -70,7 +70,7 @@ var (
 
 	methodConfirmDelivery = method[[]Batch, struct{}]{name: "reach", handle: whileOpen((*Coordinator).confirmDelivery)}
 	methodEnd             = method[struct{}, struct{}]{name: "end", handle: (*Coordinator).deleted}
-	methodRetainedRange   = method[retainedRequest, RetainedRange]{name: "extent", handle: whileOpen((*Coordinator).getRetained)}
+	methodRetainedRange   = method[retainedRequest, retainedResponse]{name: "extent", handle: whileOpen((*Coordinator).getRetained)}
 	methodSyncRoutes      = method[syncRequest, RouteReport]{name: "routes", handle: (*Coordinator).syncRoutes}
 	methodReportTargets   = method[reportRequest, RouteReport]{name: "targets", handle: (*Coordinator).report}
 )

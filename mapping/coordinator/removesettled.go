@@ -43,7 +43,8 @@ type space struct {
 	floor       uint64    // the lowest floor of the groups at the previous write
 	floorRaised time.Time // when a write last found it higher
 
-	purgedRedriven map[domain.GroupID]uint64 // the last purged sequence
+	purgesDead   bool              // acknowledged dead letters are purged too; see retainedRequest.PurgeDead
+	purgedInDead map[string]uint64 // the last purged sequence in schema.DeadStream, by subject filter
 }
 
 // pending reports whether the coordinator has work to do even without requests.
@@ -80,7 +81,7 @@ func (h *Coordinator) startRemoving() {
 	h.mu.Lock()
 	defer h.unlock()
 	s := &h.space
-	if s.written = true; !s.running && !h.failed && (h.Q.Trims.Load() || s.pending() || len(h.settledRedriven()) > 0) {
+	if s.written = true; !s.running && !h.failed && (h.Q.Trims.Load() || s.pending() || len(h.settledInDead()) > 0) {
 		s.running, s.written = true, false
 		h.spawn(h.runRounds)
 	}
@@ -93,7 +94,7 @@ func (h *Coordinator) runRounds() {
 		for _, step := range []func(context.Context) error{
 			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
 			func(ctx context.Context) (err error) { pinned, err = h.spill(ctx); return err },
-			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
+			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeSettledInDead,
 		} {
 			ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
 			failed = errors.Join(failed, step(ctx))
@@ -203,38 +204,46 @@ func (h *Coordinator) removeSettled(ctx context.Context, settled groupstate.SeqR
 	return nil
 }
 
-// settledRedriven returns the floors of the groups that have settled redriven messages to purge. The caller holds h.mu.
-func (h *Coordinator) settledRedriven() (floors map[domain.GroupRef]uint64) {
-	for id, g := range h.groups {
-		if v := g.buffers[domain.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
-			if floors == nil {
-				floors = make(map[domain.GroupRef]uint64)
-			}
-			floors[g.ref] = v.Floor()
+// settledInDead returns what can be purged from schema.DeadStream: a sequence up to which all is settled, by subject filter.
+// Acknowledged dead letters usually stay, because a group's counters include them. The caller holds h.mu.
+func (h *Coordinator) settledInDead() (floors map[string]uint64) {
+	add := func(v *readBuffer, filterOf func(domain.GroupRef) string, group domain.GroupRef) {
+		if v == nil || v.Floor() <= h.space.purgedInDead[filterOf(group)] {
+			return
+		}
+		if floors == nil {
+			floors = make(map[string]uint64)
+		}
+		floors[filterOf(group)] = v.Floor()
+	}
+	for _, g := range h.groups {
+		add(g.buffers[domain.Redriven], schema.RedrivenFilter, g.ref)
+		if h.space.purgesDead && h.Q.Trims.Load() {
+			add(g.buffers[domain.Dead], schema.DeadFilter, g.ref)
 		}
 	}
 	return floors
 }
 
-// purgeRedriven frees the space of settled redriven messages, which nothing can list or replay.
-func (h *Coordinator) purgeRedriven(ctx context.Context) error {
-	var floors map[domain.GroupRef]uint64
-	h.locked(func() { floors = h.settledRedriven() })
+// purgeSettledInDead frees the space of settled redriven messages and dead letters, which nothing can list or replay.
+func (h *Coordinator) purgeSettledInDead(ctx context.Context) error {
+	var floors map[string]uint64
+	h.locked(func() { floors = h.settledInDead() })
 	if len(floors) == 0 {
 		return nil
 	}
 	if _, err := h.journaledRetained(ctx, false); err != nil { // the same write has the floors
 		return err
 	}
-	for group, floor := range floors {
-		if err := h.s.Store.Account.Purge(ctx, schema.DeadStream, schema.RedrivenFilter(group), floor+1); err != nil {
+	for filter, floor := range floors {
+		if err := h.s.Store.Account.Purge(ctx, schema.DeadStream, filter, floor+1); err != nil {
 			return err
 		}
 		h.locked(func() {
-			if h.space.purgedRedriven == nil {
-				h.space.purgedRedriven = make(map[domain.GroupID]uint64)
+			if h.space.purgedInDead == nil {
+				h.space.purgedInDead = make(map[string]uint64)
 			}
-			h.space.purgedRedriven[group.Group] = floor
+			h.space.purgedInDead[filter] = floor
 		})
 	}
 	return nil

@@ -61,7 +61,7 @@ func (h *Coordinator) canFreeSpace() bool {
 	switch {
 	case h.endedBy != nil || h.failed:
 		return false
-	case s.purged < s.retained.Removed || s.sweepDue && !s.cannotCopy || len(h.settledRedriven()) > 0:
+	case s.purged < s.retained.Removed || s.sweepDue && !s.cannotCopy || len(h.settledInDead()) > 0:
 		return true
 	case record != nil && !h.allStarted(record):
 		return false

@@ -266,7 +266,7 @@ func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store
 	}
 	var settle func()
 	if t.sender == "" {
-		settle, err = p.Quota.ReserveForwarded(ctx, out)
+		settle, err = p.Quota.ReserveForwarded(ctx, store.StoredSize(out))
 	} else { // the reserve is for emptying the project's own topics
 		settle, err = p.Quota.Reserve(ctx, store.StoredSize(out))
 	}

@@ -64,7 +64,7 @@ func (s *Project) StoreDeadLetter(ctx context.Context, l schema.DeadLetter) erro
 }
 
 func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string) error {
-	settle, err := s.Quota.reserveGrowth(ctx, int64(len(m.Data))+RecordOverhead, deadLetterEighths)
+	settle, err := s.Quota.ReserveDeadLetter(ctx, int64(len(m.Data))+RecordOverhead)
 	if err != nil {
 		return err
 	}

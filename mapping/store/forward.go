@@ -20,13 +20,3 @@ func (s *Project) FindDestination(ctx context.Context, d domain.Destination) (q 
 	}
 	return q, err
 }
-
-// ReserveForwarded reserves quota for forwarded messages until the caller calls settle. They may use an eighth of the reserve, so a topic
-// in a full project can still be emptied, and space remains for the dead letters that unblock a receiving FIFO queue.
-func (q *quota) ReserveForwarded(ctx context.Context, out []*Outgoing) (settle func(), err error) {
-	var size int64
-	for _, o := range out {
-		size += int64(len(o.Message.Data)) + RecordOverhead
-	}
-	return q.reserveGrowth(ctx, size, forwardEighths)
-}

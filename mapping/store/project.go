@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -31,7 +32,7 @@ type Project struct {
 
 	JS          jetstream.JetStream
 	Records     *records
-	Quota       *quota
+	Quota       *quota.Project
 	DeadStore   *lazyStream
 	DelayStore  *lazyStream
 	Delays      atomic.Bool // set once this node knows that the project's stream of delayed messages exists
@@ -100,8 +101,7 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 		return err
 	}
 	s.Records = newRecords(s)
-	s.Quota = newQuota(s)
-	if _, err = conn.Subscribe(schema.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
+	if err = s.openQuota(); err != nil {
 		return err
 	}
 	_, err = conn.Subscribe(jsclient.LedPrefix+schema.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream

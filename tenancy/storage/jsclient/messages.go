@@ -42,6 +42,25 @@ func (m Message) StoredHeader() []byte {
 	return slices.Concat([]byte("NATS/1.0\r\n"), b, []byte("\r\n"))
 }
 
+// StoredSize returns what the message adds to the size of its stream.
+// Source: nats-server v2.15.4, server/filestore.go, fileStoreMsgSizeRaw.
+func (m Message) StoredSize() int64 {
+	const framing, headerFraming = 30, 4 + len("NATS/1.0\r\n") + len("\r\n")
+	header := 0
+	for name, values := range m.Header {
+		if slices.Contains(replyHeaders, name) {
+			continue
+		}
+		for _, value := range values {
+			header += len(name) + len(value) + len(": \r\n")
+		}
+	}
+	if header > 0 {
+		header += headerFraming
+	}
+	return int64(framing + len(m.Subject) + header + len(m.Payload))
+}
+
 // Scan reads up to batch messages that match the filter, beginning with the sequence from. It stops
 // at the byte limit, but always reads one message. Any replica may respond; it can be behind the leader.
 func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, limit int) (got []Message, err error) {

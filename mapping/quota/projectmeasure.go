@@ -1,4 +1,4 @@
-package store
+package quota
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The estimate in quota.go can only admit a write. If it leaves no room, the node measures the usage.
+// The estimate in project.go can only admit a write. If it leaves no room, the node measures the usage.
 
 const (
 	// A measurement sends one request for each stream, to workers that all projects share. The next one waits pauseFactor times
@@ -49,7 +49,7 @@ func (m measurement) current() bool {
 
 // measure updates q.measured with a measurement that began after the given time. Concurrent calls share one. With reclaim,
 // the coordinators on all nodes first start to delete consumed messages.
-func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) error {
+func (q *Project) measure(ctx context.Context, after time.Time, reclaim bool) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := q.reading.Take(ctx); err != nil {
@@ -64,7 +64,7 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 		return context.Cause(ctx)
 	}
 	m := measurement{began: time.Now(), reclaimed: reclaim}
-	m.freeing = reclaim && q.s.Host.Coordinators.ReclaimOnAll(ctx, q.s.ID, q.s.Host.Cluster.NodeCount(), q.s.Host.Cluster.ConnectedPeers())
+	m.freeing = reclaim && q.config.Node.ReclaimOnAll(ctx, q.config.ID, q.config.Node.NodeCount(), q.config.Node.ConnectedPeers())
 	q.mu.Lock()
 	included := q.since - q.inFlight
 	q.mu.Unlock()
@@ -76,17 +76,17 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 	q.measured, q.used, q.since, q.refreshed = m, m.bytes, q.since-included, m.ended
 	q.floor, q.floorUntil = m.bytes, m.ended.Add(usageLag)
 	q.mu.Unlock()
-	q.s.Host.Coordinators.AnnounceUsage(q.s.ID, m.bytes)
+	q.config.Node.AnnounceUsage(q.config.ID, m.bytes)
 	return nil
 }
 
-func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
+func (q *Project) sumStreams(ctx context.Context, m *measurement) error {
 	began := time.Now()
-	names, err := q.s.Account.Names(ctx, ">")
+	names, err := q.config.Account.Names(ctx, ">")
 	if err != nil {
 		return err
 	}
-	infos, err := q.s.Account.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !schema.CountsTowardsQuota(name) }))
+	infos, err := q.config.Account.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !schema.CountsTowardsQuota(name) }))
 	if err != nil {
 		return err
 	}
@@ -102,13 +102,13 @@ func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
 
 // RaiseEstimate raises this node's estimate to another node's measurement. That node takes a new share of the free
 // quota after each measurement, so the shares of the others must shrink.
-func (q *quota) RaiseEstimate(bytes int64) {
+func (q *Project) RaiseEstimate(bytes int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.used, q.floor, q.floorUntil = max(q.used, bytes), bytes, time.Now().Add(usageLag)
 }
 
-func (q *quota) lastMeasurement() measurement {
+func (q *Project) lastMeasurement() measurement {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.measured
@@ -120,13 +120,13 @@ type StreamSize struct {
 }
 
 // LargestStreams returns the streams that used the most storage at the last measurement, largest first.
-func (q *quota) LargestStreams() []StreamSize { return q.lastMeasurement().largest }
+func (q *Project) LargestStreams() []StreamSize { return q.lastMeasurement().largest }
 
 // Press makes Pressure report that space is tight for the next few seconds, however little of the quota is used.
-func (q *quota) Press() { q.pressedUntil.Store(new(time.Now().Add(pressedFor))) }
+func (q *Project) Press() { q.pressedUntil.Store(new(time.Now().Add(pressedFor))) }
 
 // Pressed reports whether a write has recently found no room. It takes no lock.
-func (q *quota) Pressed() bool {
+func (q *Project) Pressed() bool {
 	until := q.pressedUntil.Load()
 	return until != nil && time.Now().Before(*until)
 }
@@ -136,7 +136,7 @@ const replicaUsageTimeout = 300 * time.Millisecond
 
 // replicaUsage caches a project's usage on its largest replicas, for when JetStream's account usage may be too low.
 type replicaUsage struct {
-	s *Project
+	project *Project
 
 	mu     sync.Mutex // held while the nodes are queried for their usage, so that concurrent sends share one query
 	stored int64
@@ -158,11 +158,11 @@ func (f *replicaUsage) get() int64 {
 	if time.Now().Before(f.until) {
 		return f.stored
 	}
-	ctx, cancel := context.WithTimeout(f.s.Base, replicaUsageTimeout)
+	ctx, cancel := context.WithTimeout(f.project.base, replicaUsageTimeout)
 	defer cancel()
-	stored, err := f.s.Host.Capacity.MaxUsage(ctx, f.s.ID)
+	stored, err := f.project.config.Node.MaxUsage(ctx, f.project.config.ID)
 	if err != nil {
-		f.s.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes reported their storage usage", slog.Any("err", err))
+		f.project.config.Log.LogAttrs(ctx, slog.LevelDebug, "too few nodes reported their storage usage", slog.Any("err", err))
 	}
 	f.stored, f.until = stored, time.Now().Add(usageRefreshAge)
 	return stored

@@ -1,4 +1,4 @@
-package store
+package quota
 
 import (
 	"context"
@@ -7,16 +7,12 @@ import (
 	"maps"
 	"sync"
 	"time"
-	"uuid"
 
-	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/nats-io/nats.go"
 )
 
-// A claim reserves quota for one request on all nodes. quota.Reserve multiplies a size by the number of nodes, so no request could fill the
+// A claim reserves quota for one request on all nodes. Project.Reserve multiplies a size by the number of nodes, so no request could fill the
 // rest of a quota. A claim counts once: a project's claims are one record, which is replaced by compare-and-set and announced to every
 // node.
 
@@ -28,7 +24,12 @@ const (
 	unclaimedRoom = 1 << 30
 )
 
-var claimsKey = schema.LockKey("storage")
+// ClaimsRecord is the record that holds a project's claims. Each new value must reach ReceiveClaims on all nodes.
+type ClaimsRecord interface {
+	Get(context.Context) (value []byte, revision uint64, err error)
+	// Replace stores a value that expires after ttl, unless the record has another revision or is being written.
+	Replace(ctx context.Context, value []byte, revision uint64, ttl time.Duration) (replaced bool, err error)
+}
 
 type claim struct {
 	Bytes   int64     `json:"bytes"`
@@ -61,57 +62,52 @@ func (all *claims) bytes() (sum int64) {
 	return sum
 }
 
-// receiveClaims updates this node's copy of the claims from their announcement.
-func (q *quota) receiveClaims(m *nats.Msg) {
-	defer panics.Recover(q.s.Log, "quota", nil)
-	all := parseClaims(m.Data)
+// ReceiveClaims updates this node's copy of the claims from their announcement.
+func (q *Project) ReceiveClaims(record []byte) {
+	defer panics.Recover(q.config.Log, "quota", nil)
+	all := parseClaims(record)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.claims = &all
 }
 
-// putClaim adds or replaces a claim. admit, if set, first gets the bytes already claimed, and can reject it.
-func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(claimed int64) error) error {
+// putClaim adds or replaces a claim. admit, if set, first gets the existing claims, and can reject it.
+func (q *Project) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(*claims) error) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := q.claiming.Take(ctx); err != nil {
-		return ToError(err)
+		return q.config.ToError(err)
 	}
 	defer q.claiming.End()
 	for {
-		record, revision, err := q.s.Records.Get(ctx, claimsKey)
+		record, revision, err := q.config.Claims.Get(ctx)
 		if err != nil {
-			return ToError(err)
+			return q.config.ToError(err)
 		}
 		all := parseClaims(record)
 		if admit != nil {
-			if err := admit(all.bytes()); err != nil {
+			if err := admit(&all); err != nil {
 				return err
 			}
 		}
 		all[id] = claim{size, time.Now().Add(ttl)}
 		// Reread at once if the record is being written. A node that waited would always lose to one that writes continuously.
-		_, err = q.s.Records.tryPut(ctx, uuid.New().String(), write{claimsKey, jsclient.JSON(all), revision}, claimTTL)
-		if !jsclient.WrongSequence(err) {
-			return ToError(err)
+		replaced, err := q.config.Claims.Replace(ctx, jsclient.JSON(all), revision, claimTTL)
+		if replaced || err != nil {
+			return q.config.ToError(err)
 		}
 	}
 }
 
 // ReserveSeries reserves quota for a domain.Series until the caller calls settle. If an earlier attempt has stored some parts, the resumed
 // request may use an eighth of the reserve, because it must complete while deduplication still recognizes them.
-func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (settle func(), err error) {
+func (q *Project) ReserveSeries(ctx context.Context, size int64, resumed bool) (settle func(), err error) {
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
 	}
-	q.mu.Lock()
-	ample, err := q.fitsEstimate(ctx, func() bool { return q.expected(size)+q.claims.bytes()+unclaimedRoom <= q.limit })
-	if ample {
-		settle = q.count(size)
-	}
-	q.mu.Unlock()
+	settle, err = q.reserveIfAmple(ctx, size)
 	switch {
-	case ample || err != nil:
+	case settle != nil || err != nil:
 		return settle, err
 	case resumed:
 		return q.claim(ctx, size, 1)
@@ -119,35 +115,53 @@ func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (se
 	return q.claim(ctx, size, 0)
 }
 
+// reserveIfAmple reserves quota without a claim if unclaimedRoom remains free. Otherwise it returns nil.
+func (q *Project) reserveIfAmple(ctx context.Context, size int64) (settle func(), err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	ample := func() bool {
+		u := q.usage()
+		return u.recent && u.estimate(projectWrite{kind: plainSend, bytes: size})+unclaimedRoom <= u.limit
+	}
+	if !ample() {
+		err = q.unlocked(func() error { return q.refresh(ctx) })
+	}
+	if err != nil || !ample() {
+		return nil, q.config.ToError(err)
+	}
+	q.refreshSoon()
+	return q.count(size), nil
+}
+
 // claim reserves size bytes below the ceiling on all nodes. The caller must call settle when the write has ended.
-func (q *quota) claim(ctx context.Context, size, eighths int64) (settle func(), err error) {
+func (q *Project) claim(ctx context.Context, size, eighths int64) (settle func(), err error) {
 	id := rand.Text()
-	err = q.putClaim(ctx, id, size, claimTTL, func(claimed int64) error {
+	err = q.putClaim(ctx, id, size, claimTTL, func(claimed *claims) error {
 		if err := q.refresh(ctx); err != nil { // the usage must include the bytes stored under claims that have just expired
-			return ToError(err)
+			return q.config.ToError(err)
 		}
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		return q.admit(ctx, size, eighths, func() bool { return q.expected(0)+claimed+size <= q.ceiling(eighths) })
+		return q.admit(ctx, projectWrite{claimedSend, size, eighths}, claimed)
 	})
 	if err != nil {
 		return nil, err
 	}
 	ended := make(chan struct{})
-	q.s.Spawn(panics.Retrying(q.s.Base, q.s.Log, "quota", func() { q.keepClaim(id, size, ended) }))
+	q.config.Spawn(panics.Retrying(q.base, q.config.Log, "quota", func() { q.keepClaim(id, size, ended) }))
 	return sync.OnceFunc(func() { close(ended) }), nil
 }
 
 // keepClaim renews a claim until ended is closed, and then for usageLag, until JetStream reports the bytes. Without renewal it expires.
-func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
+func (q *Project) keepClaim(id string, size int64, ended <-chan struct{}) {
 	for {
 		select {
 		case <-time.After(claimRenewal):
-			_ = q.putClaim(q.s.Base, id, size, claimTTL, nil)
+			_ = q.putClaim(q.base, id, size, claimTTL, nil)
 		case <-ended:
-			_ = q.putClaim(q.s.Base, id, size, usageLag, nil)
+			_ = q.putClaim(q.base, id, size, usageLag, nil)
 			return
-		case <-q.s.Base.Done():
+		case <-q.base.Done():
 			return
 		}
 	}
@@ -155,8 +169,8 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 
 // CheckPart fails if the next size bytes of a series would endanger the space for journals and records. That can happen despite its
 // reservation if the quota was lowered, or if a node missed the claim.
-func (q *quota) CheckPart(ctx context.Context, size int64) error {
+func (q *Project) CheckPart(ctx context.Context, size int64) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.admit(ctx, size, deadLetterEighths, func() bool { return q.used+size <= q.ceiling(deadLetterEighths) })
+	return q.admit(ctx, projectWrite{seriesPart, size, deadLetterEighths}, nil)
 }

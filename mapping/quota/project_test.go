@@ -1,4 +1,4 @@
-package store
+package quota
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/store/storetest"
 	"dms/tenancy"
 )
 
@@ -44,7 +43,7 @@ func TestUnsupportedUsageQueryIsNotRepeatedForEachSend(t *testing.T) {
 		<-ctx.Done()
 		return 0, ctx.Err()
 	})
-	f := replicaUsage{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
+	f := &h.replicas
 	for range 100 {
 		if got := f.get(); got != 0 {
 			t.Fatalf("nobody told %d", got)
@@ -60,7 +59,7 @@ func TestSupportedUsageQueryIsRetriedSoon(t *testing.T) {
 	t.Parallel()
 	var failed error
 	h := hostWithUsage(func(context.Context) (int64, error) { return 7, failed })
-	f := replicaUsage{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
+	f := &h.replicas
 	f.get()
 	f.until, failed = time.Time{}, context.DeadlineExceeded
 	if got := f.get(); got != 7 || time.Until(f.until) > usageRefreshAge {
@@ -84,7 +83,7 @@ func TestRecentSendsCountTowardsQuota(t *testing.T) {
 
 // usageQuery replaces the query of the other nodes' usage.
 type usageQuery struct {
-	Capacity
+	Node
 	query func(context.Context) (int64, error)
 }
 
@@ -92,6 +91,6 @@ func (u usageQuery) MaxUsage(ctx context.Context, _ tenancy.ProjectID) (int64, e
 	return u.query(ctx)
 }
 
-func hostWithUsage(query func(context.Context) (int64, error)) *Host {
-	return NewHost(Environment{Capacity: usageQuery{query: query}}, storetest.Node{})
+func hostWithUsage(query func(context.Context) (int64, error)) *Project {
+	return NewProject(context.Background(), Config{Node: usageQuery{query: query}, Log: slog.New(slog.DiscardHandler)})
 }

@@ -1,4 +1,4 @@
-package store
+package quota
 
 import (
 	"sync"
@@ -20,7 +20,7 @@ const (
 // journalSpace tracks the size of a project's journals. Once they fill an eighth of the reserve (see reserve.go) they are "tight": they
 // store only delivery state, and are compacted sooner.
 type journalSpace struct {
-	s *Project
+	project *Project
 
 	mu        sync.Mutex
 	quota     int64 // the project's storage quota in bytes; 0 until it is known
@@ -32,12 +32,11 @@ type journalSpace struct {
 
 // room returns the bytes that this node may write before the journals are tight, if every node writes as many. It can be negative.
 func (j *journalSpace) room() int64 {
-	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
-	return (reserve/8-j.stored)/int64(j.s.Host.Cluster.NodeCount()) - j.written
+	return (reserveOf(j.quota)/8-j.stored)/int64(j.project.config.Node.NodeCount()) - j.written
 }
 
 // JournalsTight reports whether writers must keep the project's journals small.
-func (q *quota) JournalsTight() bool {
+func (q *Project) JournalsTight() bool {
 	j := &q.journals
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -45,7 +44,7 @@ func (q *quota) JournalsTight() bool {
 }
 
 // ReserveJournal grants up to wanted bytes for nonessential content in a journal.
-func (q *quota) ReserveJournal(wanted int) (granted int) {
+func (q *Project) ReserveJournal(wanted int) (granted int) {
 	j := &q.journals
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -55,7 +54,7 @@ func (q *quota) ReserveJournal(wanted int) (granted int) {
 }
 
 // CountJournal counts bytes that this node has written to a journal. The caller must leave out those that ReserveJournal granted.
-func (q *quota) CountJournal(bytes int) {
+func (q *Project) CountJournal(bytes int) {
 	j := &q.journals
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -63,19 +62,19 @@ func (q *quota) CountJournal(bytes int) {
 	if !j.measuring && (j.written >= journalRefreshBytes || time.Since(j.measured) > journalRefreshAge) {
 		j.measuring = true
 		counted := j.written
-		j.s.Spawn(panics.Retrying(j.s.Base, j.s.Log, "quota", func() { j.measure(counted) }))
+		j.project.config.Spawn(panics.Retrying(j.project.base, j.project.config.Log, "quota", func() { j.measure(counted) }))
 	}
 }
 
 // measure reads the size of the journals. That includes counted, the value of j.written before the read. An error changes no counter.
 func (j *journalSpace) measure(counted int64) {
-	info, err := j.s.Account.Info(j.s.Base, schema.GroupsStream, nil)
+	info, err := j.project.config.Account.Info(j.project.base, schema.GroupsStream, nil)
 	var p tenancy.Project
 	if err == nil {
-		p, err = j.s.Host.Projects.Project(j.s.Base, j.s.ID)
+		p, err = j.project.config.Node.Project(j.project.base, j.project.config.ID)
 	}
 	if err != nil {
-		tick.Sleep(j.s.Base, jsclient.LongestPause)
+		tick.Sleep(j.project.base, jsclient.LongestPause)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
