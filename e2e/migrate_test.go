@@ -10,6 +10,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -126,6 +128,9 @@ type migration struct {
 }
 
 func (m migration) command(args ...string) *exec.Cmd {
+	if args[1] == "messages" && !slices.Contains(args, "--count-lag") { // the counts of DMS are exact
+		args = append(args, "--count-lag=0s")
+	}
 	cmd := exec.CommandContext(m.to.t.Context(), binary, args...)
 	cmd.Env = append([]string{
 		"HOME=" + m.to.t.TempDir(), "DMS_ENDPOINT=" + m.to.endpoint, "DMS_PROJECT_ID=" + m.to.ID, "DMS_TOKEN=" + m.to.Token, "AWS_EC2_METADATA_DISABLED=true",
@@ -221,7 +226,9 @@ func TestMigration(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, migration){
 		"kills":    func(_ *testing.T, m migration) { testKilledMigration(m, 600, 50) },
 		"contents": testMigratedContents, "rejections": testRejectedMigration, "follow": testFollowingMigration, "guards": testMigrationGuards,
-		"slow target": testSlowMigration,
+		"slow target": testSlowMigration, "reused ID": testMigrationOfAReusedID, "redeliveries": testMigrationCountsMessagesOnce,
+		"lagging counts": testMigrationWithLaggingCounts, "denied": testMigrationChecksTheDestination, "unreadable": testUnreadableDefinitions,
+		"MFA": testMigrationWithMFA, "dead letters": testMigratedDeadLetters,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, on(t)) })
 	}
@@ -315,6 +322,7 @@ func testKilledMigration(m migration, n, keys int) {
 func testMigratedContents(t *testing.T, m migration) {
 	m.create("contents", "contents.fifo")
 	m.to.apply("queues: [{name: contents, sqs_attributes: {DelaySeconds: 900}}]") // the source has applied its delay already
+	m.to.apply("queues: [{name: contents.fifo, sqs_attributes: {DelaySeconds: 900}}]")
 	attributes := map[string]types.MessageAttributeValue{
 		"text": {DataType: new("String.x"), StringValue: new("<é>")}, "n": {DataType: new("Number"), StringValue: new("1.5")},
 		"bytes": {DataType: new("Binary"), BinaryValue: []byte{0, 255}},
@@ -339,6 +347,13 @@ func testMigratedContents(t *testing.T, m migration) {
 		return status, bytes.ReplaceAll(body, []byte(`"id-2"`), []byte(`"id-1"`)) // as if the ID had been used again after five minutes
 	})
 	m.run(0, "migrate messages contents*", "contents 1 0 0", "contents.fifo 2 0 0")
+	must(m.to.rest.Send(t.Context(), m.to.queueID("contents.fifo"), client.Message{Body: "new", GroupKey: "h"}))(t)
+	counts := must(m.to.sqs.GetQueueAttributes(t.Context(), &sqs.GetQueueAttributesInput{
+		QueueUrl: new("contents.fifo"), AttributeNames: []types.QueueAttributeName{"All"},
+	}))(t).Attributes
+	if counts[sqsqueue.ApproximateVisible] != "2" || counts[sqsqueue.ApproximateDelayed] != "1" {
+		t.Errorf("want 2 moved messages that are due, and a new one that is delayed: %v", counts)
+	}
 	got := append(m.to.receive("contents"), m.to.receive("contents.fifo")...)
 	if bodies := textsOf(got); !cmp.Equal(bodies, []string{large, "first", "second"}) {
 		t.Fatalf("the bodies are %.20q", bodies)
@@ -378,9 +393,9 @@ func testSlowMigration(t *testing.T, m migration) {
 	m.from.fill("slow.fifo", 25, 1)
 	m.run(1, "migrate messages slow.fifo", "maxReceiveCount is 1")
 	recovery := sync.OnceValue(func() time.Time { return time.Now().Add(6 * time.Second) })
-	m.to = m.to.proxied(func(action string, _ []byte, forward func() (int, []byte)) (int, []byte) {
+	m.to = m.to.proxied(func(_ string, request []byte, forward func() (int, []byte)) (int, []byte) {
 		status, body := forward()
-		if strings.HasSuffix(action, "/import") && time.Now().Before(recovery()) {
+		if bytes.Contains(request, []byte("source_id")) && time.Now().Before(recovery()) {
 			return http.StatusServiceUnavailable, nil
 		}
 		return status, body
@@ -392,7 +407,7 @@ func testSlowMigration(t *testing.T, m migration) {
 func testFollowingMigration(t *testing.T, m migration) {
 	m.create("followed")
 	var out bytes.Buffer
-	cmd := m.command("migrate", "messages", "followed", "--follow", "-o", "json")
+	cmd := m.command("migrate", "messages", "followed", "--follow", "--count-lag", "1h", "-o", "json")
 	cmd.Stdout, cmd.Stderr = &out, &out
 	must(0, cmd.Start())(t)
 	for i := range 3 {
@@ -400,7 +415,9 @@ func testFollowingMigration(t *testing.T, m migration) {
 		waitFor(t, func() (bool, string) { return len(m.to.stored("followed")) == i+1, "the message has not arrived" })
 	}
 	must(0, cmd.Process.Signal(os.Interrupt))(t)
-	if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), `"moved": 3`) {
+	err := cmd.Wait()
+	unconfirmed := cmd.ProcessState.ExitCode() == 1 && strings.Contains(out.String(), `"remaining": null`)
+	if !unconfirmed || !strings.Contains(out.String(), `"moved": 3`) {
 		t.Errorf("%v: %s", err, &out)
 	}
 }
@@ -430,4 +447,133 @@ func testMigrationGuards(t *testing.T, m migration) {
 		m.run(1, "migrate messages guarded", "stored in DMS, but not deleted")
 	}
 	m.to.wantNumbers("guarded", 1, 1)
+}
+
+// A DMS gives the same message ID to two sends that use one Idempotency-Key more than two minutes apart.
+func testMigrationOfAReusedID(t *testing.T, m migration) {
+	m.create("reused")
+	m.from.fill("reused", 2, 1)
+	ids := regexp.MustCompile(`"MessageId":"[^"]*"`)
+	m.from = m.from.proxied(func(_ string, _ []byte, forward func() (int, []byte)) (int, []byte) {
+		status, body := forward()
+		return status, ids.ReplaceAll(body, []byte(`"MessageId":"same"`))
+	})
+	m.run(0, "migrate messages reused", "reused 2 0 0")
+	m.to.wantNumbers("reused", 2, 1)
+}
+
+// SQS can confirm a deletion and still deliver the message again.
+func testMigrationCountsMessagesOnce(t *testing.T, m migration) {
+	m.create("redelivered")
+	m.from.fill("redelivered", 5, 1)
+	var ignored atomic.Bool
+	m.from = m.from.proxied(func(action string, request []byte, forward func() (int, []byte)) (int, []byte) {
+		if action != "DeleteMessageBatch" || ignored.Swap(true) {
+			return forward()
+		}
+		var batch struct{ Entries []struct{ Id string } }
+		must(0, json.Unmarshal(request, &batch))(t)
+		return http.StatusOK, must(json.Marshal(map[string]any{"Successful": batch.Entries}))(t)
+	})
+	m.run(0, "migrate messages redelivered --visibility-timeout 2s", "redelivered 5 0 0")
+	m.to.wantNumbers("redelivered", 5, 1)
+}
+
+// For its first seconds, the source neither counts nor delivers its message.
+func testMigrationWithLaggingCounts(t *testing.T, m migration) {
+	m.create("lagging")
+	m.from.fill("lagging", 1, 1)
+	counts := regexp.MustCompile(`("ApproximateNumberOfMessages\w*"):"\d+"`)
+	consistent := sync.OnceValue(func() time.Time { return time.Now().Add(2 * time.Second) })
+	m.from = m.from.proxied(func(action string, request []byte, forward func() (int, []byte)) (int, []byte) {
+		if action == "ReceiveMessage" && time.Now().Before(consistent()) {
+			return http.StatusOK, []byte(`{}`)
+		}
+		status, body := forward()
+		return status, counts.ReplaceAll(body, []byte(`$1:"0"`))
+	})
+	m.run(0, "migrate messages lagging --count-lag 3s", "lagging 1 0 0")
+	m.to.wantNumbers("lagging", 1, 1)
+}
+
+func testMigrationChecksTheDestination(t *testing.T, m migration) {
+	m.create("denied", "full")
+	m.from.fill("denied", 1, 1)
+	m.from.fill("full", 1, 1)
+	m.to.apply(`queues: [{name: denied, sqs_attributes: {Policy: '{"Statement":[{"Effect":"Deny","Principal":"*","Action":"sqs:SendMessage","Resource":"*"}]}'}}]`)
+	m.to.apply("queues: [{name: full, max_bytes: 1MiB}]")
+	large := client.Message{Body: strings.Repeat("x", 500_000)}
+	must(m.to.rest.SendBulk(t.Context(), m.to.queueID("full"), large, large))(t)
+	m.run(1, "migrate messages denied full", "does not accept messages from this credential", "raise max_bytes", "no message was received")
+	for _, queue := range []string{"denied", "full"} {
+		if left := m.from.receive(queue); len(left) != 1 || left[0].Attributes["ApproximateReceiveCount"] != "1" {
+			t.Errorf("%s has %+v, want a message that the command has not received", queue, left)
+		}
+	}
+}
+
+func testUnreadableDefinitions(t *testing.T, m migration) {
+	m.from.apply(`queues: [{name: part-open, sqs_attributes: {}}, {name: part-closed, sqs_attributes: {}}]
+topics: [{name: part-news, subscriptions: [{queue: part-open}, {queue: part-closed}]}, {name: part-secret}]`)
+	m.from = m.from.proxied(func(action string, request []byte, forward func() (int, []byte)) (int, []byte) {
+		switch {
+		case action == "ListQueueTags", action == "GetQueueAttributes" && bytes.Contains(request, []byte("part-closed")):
+			return http.StatusForbidden, []byte(`{"__type":"AccessDenied"}`)
+		case bytes.Contains(request, []byte("GetSubscriptionAttributes")), bytes.Contains(request, []byte("part-secret")):
+			return http.StatusForbidden, []byte(`<ErrorResponse><Error><Code>AuthorizationError</Code></Error></ErrorResponse>`)
+		}
+		return forward()
+	})
+	var file definitions.File
+	output := m.run(0, "migrate definitions part-* -o json", `not translated: queue "part-closed", which cannot be read`,
+		`queue "part-open": the tags, which cannot`, `topic "part-secret", which cannot`, "part-open, which cannot", "because that queue cannot be read")
+	must(0, json.Unmarshal([]byte(output), &file))(t)
+	if len(file.Queues) != 1 || len(file.Topics) != 1 || len(file.Topics[0].Subscriptions) != 0 {
+		t.Errorf("want one queue, and one topic without subscriptions: %s", output)
+	}
+	m.run(1, "migrate definitions part-closed", "no queue or topic could be read")
+}
+
+func testMigrationWithMFA(t *testing.T, m migration) {
+	m.create("second-factor")
+	key := m.from.Project
+	m.from = m.from.proxied(func(_ string, request []byte, forward func() (int, []byte)) (int, []byte) {
+		if !bytes.Contains(request, []byte("TokenCode=123456")) {
+			return forward()
+		}
+		return http.StatusOK, fmt.Appendf(nil, `<AssumeRoleResponse><AssumeRoleResult><Credentials><AccessKeyId>%s</AccessKeyId>
+<SecretAccessKey>%s</SecretAccessKey><SessionToken></SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleResult></AssumeRoleResponse>`,
+			key.AccessKey, key.SecretKey)
+	})
+	config := t.TempDir() + "/config"
+	must(0, os.WriteFile(config, []byte(`[profile user]
+aws_access_key_id = USER
+aws_secret_access_key = secret
+[profile admin]
+source_profile = user
+role_arn = arn:aws:iam::111111111111:role/admin
+mfa_serial = arn:aws:iam::111111111111:mfa/user
+`), 0o600))(t)
+	m.env = []string{"AWS_CONFIG_FILE=" + config, "AWS_ENDPOINT_URL_STS=" + m.from.endpoint}
+	const line = "migrate definitions second-factor --source-profile admin"
+	m.run(1, line, "standard input has no code")
+	cmd := m.command(strings.Fields(line)...)
+	cmd.Stdin = strings.NewReader("123456\n")
+	if out, err := cmd.CombinedOutput(); err != nil || !bytes.Contains(out, []byte("MFA code for arn:aws:iam::111111111111:mfa/user: read 1 queue")) {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
+func testMigratedDeadLetters(t *testing.T, m migration) {
+	const file = "queues: [{name: failing-dead, sqs_attributes: {}}, {name: failing, sqs_attributes: {}, dead_letter_queue: failing-dead, max_consume_count: 2}]"
+	m.from.apply(file)
+	m.to.apply(file)
+	m.from.fill("failing", 1, 1)
+	m.from.fill("failing-dead", 1, 1)
+	migration{from: m.from, to: m.from}.run(0, "message dead-letter failing sqs 1")
+	m.run(0, "migrate messages failing*", "failing-dead 2 0 0")
+	m.run(0, "message redrive failing sqs", "1 of 1 moved")
+	if got := m.to.receive("failing"); len(got) != 1 {
+		t.Errorf("the queue has %+v, want its dead letter", got)
+	}
 }

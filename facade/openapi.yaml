@@ -5732,7 +5732,12 @@ components:
           description: |
             The message's ID in the system that it is moved from. It replaces deduplication_id, under
             the same rules, but works on every queue, and consumers do not receive it. The message
-            skips a NORMAL queue's delay. If one message fails, so do the later ones of the request.
+            skips the queue's delay. If one message fails, so do the later ones of the request.
+        dead_letter_source:
+          type: [string, 'null']
+          description: |
+            The name of the queue in which the message has failed before it was moved. It makes the message a dead
+            letter of that queue, to which the caller must be allowed to send. Requires source_id.
     GroupKey: {type: string, minLength: 1, maxLength: 128, description: The group key. Absent if the message was sent without one.}
     SendResult:
       type: object

@@ -139,7 +139,7 @@ func migrate(r *run, n int) func() {
 	r.other().newSQSQueue("q", "").send(n, batch, "")
 	q := r.newSQSQueue("q", "")
 	return func() {
-		r.cli("", "migrate", "messages", "q", "--source-endpoint", r.endpoint())
+		r.cli("", "migrate", "messages", "q", "--count-lag=0s", "--source-endpoint", r.endpoint())
 		r.await(q.holds(n))
 	}
 }

@@ -23,6 +23,7 @@ type NewMessage struct {
 	DeliverAt       *string         `json:"deliver_at,omitzero"` // RFC 3339
 	DeduplicationID *string         `json:"deduplication_id,omitzero"`
 	SourceID        *string         `json:"source_id,omitzero"`
+	FailedIn        *string         `json:"dead_letter_source,omitzero"` // the name of a queue
 }
 
 // SendResult is the response to a Send: one element for each message, in order.

@@ -45,6 +45,11 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 	if err := a.deduplicate(c, req, key); err != nil {
 		return err
 	}
+	if req.sourceIDs > 0 {
+		if err := a.svc.CheckOrigins(c, req.messages); err != nil {
+			return err
+		}
+	}
 	sent, err := a.svc.Send(c, domain.Send{Messages: req.messages, Key: key, InOrder: len(req.deduplicationIDs) > 0, Strict: req.sourceIDs > 0})
 	if err != nil {
 		return err
@@ -204,6 +209,8 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 		return m, errcode.Errorf(errcode.BadFields, "a message has no body")
 	case in.SourceID != nil && (!sqsqueue.IsID(*in.SourceID) || in.DeduplicationID != nil || delay > 0 || in.DeliverAt != nil):
 		return m, errcode.Errorf(errcode.BadFields, "source_id must have 1 to 128 visible ASCII characters, and cannot be combined with a deduplication_id or a delay")
+	case in.FailedIn != nil && (in.SourceID == nil || *in.FailedIn == ""):
+		return m, errcode.Errorf(errcode.BadFields, "dead_letter_source must be the name of a queue, and requires a source_id")
 	case in.DeduplicationID == nil:
 	case !sqsqueue.IsID(*in.DeduplicationID):
 		return m, errcode.Errorf(errcode.BadFields, "deduplication_id must have 1 to 128 visible ASCII characters")
@@ -213,6 +220,7 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 		in.Attributes = sqsqueue.WithDeduplicationID(in.Attributes, *in.DeduplicationID)
 	}
 	m.NoDelay = delay == 0 && cmp.Or(in.Delay, in.LegacyDelay) != nil || in.SourceID != nil
+	m.Origin = domain.Origin{Due: in.SourceID != nil, FailedIn: api.Value(in.FailedIn)}
 	m.MessageTags, err = parseMessageTags("tags", in.Tags)
 	m.Delay, m.Payload = cmp.Or(m.Delay, time.Duration(delay)*time.Millisecond), payload(in.Body, in.Attributes, m.GroupKey, m.MessageTags)
 	return m, err

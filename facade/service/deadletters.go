@@ -166,3 +166,30 @@ func (s *Service) heldRedrive(c *middleware.Call, d domain.DeadLetterQueue, req 
 	}
 	return req, nil
 }
+
+// CheckOrigins checks the messages that are sent to the call's queue as dead letters of other queues. A redrive delivers each to the
+// queue that it names, so the caller must be allowed to send there.
+func (s *Service) CheckOrigins(c *middleware.Call, messages []domain.Message) error {
+	checked := map[string]bool{"": true}
+	for _, m := range messages {
+		name := m.Origin.FailedIn
+		if checked[name] {
+			continue
+		}
+		checked[name] = true
+		if c.Shared() || isTopicName(name) {
+			return errcode.Errorf(errcode.BadFields, "dead_letter_source must be the name of a queue in the same project")
+		}
+		source, err := s.resolve(c, name, false)
+		if apierror.Is(err, errcode.QueueNotFound) {
+			return errcode.Errorf(errcode.BadFields, "dead_letter_source: the project has no queue %q", apierror.Shorten(name))
+		}
+		if err != nil {
+			return err
+		}
+		if err := c.Enforce(source.Queue, policy.Send); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -202,7 +202,31 @@ func (s *Manager) UnreadDelayed(ctx context.Context, q *store.Queue, read, last 
 	if err != nil {
 		return 0, err
 	}
-	return last - min(last, max(read, first.Seq-1)), nil
+	visible := max(read, first.Seq-1)
+	if schema.Undelayed(first) {
+		if visible, err = s.lastUndelayed(ctx, q, visible, last); err != nil {
+			return 0, err
+		}
+	}
+	return last - min(last, visible), nil
+}
+
+// lastUndelayed returns the end of the run of undelayed messages that follows a sequence, by bisection up to last. It assumes
+// that they precede the others, as the messages of a migration do.
+func (s *Manager) lastUndelayed(ctx context.Context, q *store.Queue, after, last uint64) (uint64, error) {
+	for after < last {
+		middle := after + (last-after+1)/2
+		m, err := s.Store.Account.Get(ctx, schema.StreamName(q.Ref.Queue), middle)
+		switch {
+		case jsclient.Absent(err), err == nil && schema.Undelayed(m):
+			after = middle
+		case err != nil:
+			return 0, err
+		default:
+			last = middle - 1
+		}
+	}
+	return after, nil
 }
 
 // Left counts the group's unsettled dead letters or redriven messages, and those of them that are in flight.

@@ -212,6 +212,9 @@ func (v *readBuffer) cache(got []jsclient.Message) {
 	v.meanSize = sizeOf(got) / len(got)
 	now := time.Now()
 	for _, f := range got {
+		if schema.Undelayed(f) {
+			v.ExemptFromDelay(f.Seq)
+		}
 		switch {
 		case !v.RecordStored(f.Seq, f.Stored.UnixMilli()):
 		case v.kind != domain.Live || wantsTags(v, f):
@@ -225,7 +228,7 @@ func (v *readBuffer) cache(got []jsclient.Message) {
 // dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
 func (v *readBuffer) dueOf(f jsclient.Message, now time.Time) int64 {
 	delay := time.Duration(v.q.Delay.Load())
-	if due := f.Stored.Add(delay); delay > 0 && v.kind == domain.Live && due.After(now) {
+	if due := f.Stored.Add(delay); delay > 0 && v.kind == domain.Live && due.After(now) && !schema.Undelayed(f) {
 		return due.UnixMilli()
 	}
 	return 0

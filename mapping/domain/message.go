@@ -30,10 +30,17 @@ type Message struct {
 	Delay    time.Duration // 0 to MaxDelay; the message is invisible until it has passed
 	At       time.Time     // when the delay ends, if the sender has given a time; see Schedule
 	NoDelay  bool          // a Delay of 0 is meant; otherwise a send replaces it with the queue's SendDelay
-	Trace    string        // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
-	Sender   string        // the sender's account, if it is another project's
+	Origin   Origin
+	Trace    string // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
+	Sender   string // the sender's account, if it is another project's
 	// Once, if set, deduplicates the message in a FIFO queue for OnceFor. A duplicate gets the response of the first.
 	Once string
+}
+
+// Origin describes a message that is moved in from another system.
+type Origin struct {
+	Due      bool   // it was deliverable there, so the delay of a FIFO queue does not apply again
+	FailedIn string // the name of the queue whose dead letter it is, or ""
 }
 
 // ScheduleRule describes the times that Schedule accepts.

@@ -276,8 +276,15 @@ func (l *State) SetDelay(delay int64) {
 	}
 }
 
+// ExemptFromDelay makes SetDelay ignore a tracked message. Call it before RecordStored.
+func (l *State) ExemptFromDelay(seq uint64) {
+	if m := l.tracked[seq]; m != nil {
+		m.undelayed = true
+	}
+}
+
 func (l *State) applyDelay(m *message) {
-	if m.due = 0; l.delay > 0 && m.stored != 0 {
+	if m.due = 0; l.delay > 0 && m.stored != 0 && !m.undelayed {
 		m.due = m.stored + l.delay
 	}
 	l.reschedule(m)

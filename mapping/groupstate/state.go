@@ -90,6 +90,8 @@ type message struct {
 	index   int32 // position in the messageHeap that holds the message
 	list    listID
 	strikes uint8 // number of failures, releases and timeouts, at most promptStrikes+1; strikes lower the message's priority
+
+	undelayed bool // the queue's delivery delay does not apply; recomputed, not persisted
 }
 
 // orderedKey holds the waiting and in-flight messages of one FIFO group key.

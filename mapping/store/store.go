@@ -146,9 +146,10 @@ func newExistenceProbe(q *Queue) *Outgoing {
 	}}
 }
 
-// setOptionalHeaders adds m's sender, trace context and group key hash, if it has them.
+// setOptionalHeaders adds m's sender, origin, trace context and group key hash, if it has them.
 func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 	schema.Lineage{Sender: m.Sender}.Put(o.Message.Header)
+	schema.PutOrigin(o.Message.Header, m.Origin)
 	if m.Trace != "" {
 		o.Message.Header[schema.HeaderTrace] = []string{m.Trace}
 	}

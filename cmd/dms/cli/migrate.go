@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/cmd/dms/migrate"
+	"dms/facade/api"
 	"dms/facade/definitions"
 	"dms/facade/service/sqsqueue"
 	"dms/tenancy/base/tick"
@@ -24,6 +25,7 @@ func fromSource(use, short, long string, run func(*session, *migrate.Source, []s
 	var o migrate.Options
 	cmd := call(use, short, func(s *session, args []string) error {
 		o.TargetEndpoint, o.TargetKey = s.profile.Endpoint, s.profile.AccessKey
+		o.MFACode = s.askMFACode
 		source, err := migrate.Open(s.cmd.Context(), o)
 		if err != nil {
 			return err
@@ -40,11 +42,22 @@ A name can contain the wildcard *. The source uses the AWS SDK's credentials and
 	return cmd
 }
 
+// askMFACode prompts on standard error, because standard output may be the definitions file.
+func (s *session) askMFACode(device string) (string, error) {
+	s.cmd.PrintErrf("MFA code for %s: ", Plain(device))
+	return interruptible(s.cmd.Context(), func() (code string, _ error) {
+		if _, err := fmt.Fscanln(s.cmd.InOrStdin(), &code); err != nil {
+			return "", fmt.Errorf("the profile has mfa_serial, but standard input has no code: %w", err)
+		}
+		return code, nil
+	})
+}
+
 func newMigrateDefinitions() *cobra.Command {
 	return fromSource("definitions [NAME...]", "Print the queues and topics of an SQS and SNS account as a definitions file",
 		`Print the source's queues and topics, or the named ones, for "dms apply" in this project.
-Nothing is changed. Settings that cannot be translated are listed on standard error, and
-in the file's field "omitted".`, func(s *session, source *migrate.Source, names []string) error {
+Nothing is changed. Settings that cannot be translated, and objects that cannot be read,
+are listed on standard error, and in the file's field "omitted".`, func(s *session, source *migrate.Source, names []string) error {
 			if len(names) == 0 {
 				names = []string{"*"}
 			}
@@ -73,15 +86,21 @@ group are kept. The command can be killed and repeated: within the queue's dedup
 window (2 minutes; FIFO: 5), no message is stored twice.
 
 A message that DMS rejects stays at the source, and so do the later ones of its FIFO group.
-The exit status is 1 if a message was rejected or, without --follow, if any remains.`, func(s *session, source *migrate.Source, names []string) error {
+
+The exit status is 0 only if all queues are known to be empty. The counts of Amazon SQS can
+lag by a minute, so they must stay at zero for that long, while receives return nothing.`, func(s *session, source *migrate.Source, names []string) error {
 			if m.Visibility < 2*time.Second || m.Visibility > time.Minute {
 				return Usage("--visibility-timeout must be 2s to 1m, so that a repeat falls within the deduplication window")
+			}
+			if m.CountLag < 0 {
+				return Usage("--count-lag must not be negative")
 			}
 			m.Source, m.Target = source, s.Client
 			return s.move(&m, names)
 		}, "dms migrate messages '*' --source-profile production", "dms migrate messages orders orders-dlq --source-profile production --follow")
 	cmd.Flags().BoolVarP(&m.Follow, "follow", "f", false, "keep moving new messages until interrupted")
-	cmd.Flags().BoolVar(&m.Force, "force", false, "also move queues whose maxReceiveCount is 1")
+	cmd.Flags().BoolVar(&m.Force, "force", false, "also move queues whose maxReceiveCount is 1, or whose destination is nearly full")
+	cmd.Flags().DurationVar(&m.CountLag, "count-lag", migrate.CountLag, "how long the source's message counts can lag; 0s if they are exact")
 	cmd.Flags().DurationVar(&m.Visibility, "visibility-timeout", 30*time.Second, "how long received messages stay hidden at the source if the command is killed")
 	Destructive(cmd)
 	return cmd
@@ -112,6 +131,9 @@ func (s *session) move(m *migrate.Move, names []string) error {
 	for seconds := 1; tick.Sleep(running, time.Second); seconds++ {
 		moved, backlog := m.Progress()
 		line := fmt.Sprintf("%d moved; the source had about %d", moved, backlog)
+		if left, ok := m.Confirming(); ok {
+			line = fmt.Sprintf("%d moved; the source seems empty, and must stay so for %s", moved, left.Round(time.Second))
+		}
 		if mu.Lock(); isTerminal(status.out) {
 			status.show(line)
 		} else if seconds%30 == 0 {
@@ -120,19 +142,31 @@ func (s *session) move(m *migrate.Move, names []string) error {
 		mu.Unlock()
 	}
 	status.clear()
-	table, unfinished := [][]string{{"QUEUE", "MOVED", "REJECTED", "REMAINING", "ERROR"}}, 0
+	return s.showMoved(results)
+}
+
+// showMoved returns an error unless every queue of the source is known to be empty.
+func (s *session) showMoved(results []migrate.Result) (err error) {
+	table := [][]string{{"QUEUE", "MOVED", "REJECTED", "REMAINING", "ERROR"}}
+	var unfinished, unconfirmed int
 	for _, r := range results {
 		remaining := "unknown"
 		if r.Remaining != nil {
 			remaining = number(*r.Remaining)
 		}
-		if r.Error != "" || r.Rejected > 0 || remaining != "0" && !m.Follow {
+		switch {
+		case r.Error != "", r.Rejected > 0, api.Value(r.Remaining) > 0:
 			unfinished++
+		case r.Remaining == nil:
+			unconfirmed++
 		}
 		table = append(table, []string{r.Queue, number(r.Moved), number(r.Rejected), remaining, r.Error})
 	}
-	if unfinished > 0 {
+	switch {
+	case unfinished > 0:
 		err = fmt.Errorf("messages remain in %s of the source; fix any reported problem, and repeat the command", Counted(unfinished, "queue"))
+	case unconfirmed > 0:
+		err = fmt.Errorf("%s of the source may still have messages; run the command without --follow until it ends", Counted(unconfirmed, "queue"))
 	}
 	return errors.Join(err, s.Show(results, table))
 }

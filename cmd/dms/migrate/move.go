@@ -6,9 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,12 +18,11 @@ import (
 	"dms/tenancy/base/tick"
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 )
 
 const (
-	// queuesAtOnce limits a move that ends. One that follows polls every queue.
+	// queuesAtOnce limits how many queues move their backlog at once, unless the move follows. Empty queues are all polled.
 	queuesAtOnce = 64
 	// extraReceivers is how many receivers all queues share, beside the one that each queue has.
 	extraReceivers = 32
@@ -38,8 +36,10 @@ type Move struct {
 	Target *client.Client
 	// Follow keeps the move running until its context ends.
 	Follow bool
-	// Force accepts a queue whose redrive policy allows only one receive.
+	// Force accepts a queue whose redrive policy allows only one receive, and a destination that is nearly full.
 	Force bool
+	// CountLag is how long the source's counts can take to include a message. Queues are empty once they have seemed so for as long.
+	CountLag time.Duration
 	// Visibility is how long the messages of a killed move stay hidden at the source.
 	Visibility time.Duration
 	// Report gets problems as they happen, from several goroutines.
@@ -47,6 +47,8 @@ type Move struct {
 
 	queues    []*queueMove
 	moved     atomic.Int64
+	distinct  tally
+	emptiness emptiness
 	backlog   int64
 	lastRetry atomic.Int64 // when a retry was last reported, in Unix seconds
 	memory    *semaphore.Weighted
@@ -58,15 +60,16 @@ type Result struct {
 	Queue    string `json:"queue"`
 	Moved    int64  `json:"moved"`
 	Rejected int    `json:"rejected"`
-	// Remaining is the source's approximate count at the end, with rejected, delayed and in-flight messages. nil means unknown.
+	// Remaining is the source's approximate count at the end, with rejected, delayed and in-flight messages. It is 0 only if the
+	// queue is known to be empty. nil means unknown.
 	Remaining *int   `json:"remaining"`
 	Error     string `json:"error,omitempty"`
 }
 
 // Prepare selects the queues whose names match a pattern, and returns their number. It checks all of them, and receives nothing.
 func (m *Move) Prepare(ctx context.Context, patterns []string) (int, error) {
-	var list api.QueueList
-	if err := m.Target.Call(ctx, http.MethodGet, "/queues?include_sqs=true", nil, &list); err != nil {
+	project, err := m.readDestination(ctx)
+	if err != nil {
 		return 0, err
 	}
 	queues, names, err := m.Source.queues(ctx, patterns)
@@ -76,26 +79,51 @@ func (m *Move) Prepare(ctx context.Context, patterns []string) (int, error) {
 	var problems []error
 	redriven := 0
 	for _, q := range queues {
-		var target api.Queue
-		if i := slices.IndexFunc(list.Queues, func(t api.Queue) bool { return t.Name == q.name }); i >= 0 {
-			target = list.Queues[i]
-		}
-		if err := m.check(q, target); err != nil {
+		move, err := m.prepareQueue(ctx, q, project)
+		if err != nil {
 			problems = append(problems, about("queue", q.name, err))
+			continue
 		}
 		if q.attributes.Redrive().Target != "" {
 			redriven++
 		}
 		m.backlog += int64(count(q.attributes))
-		m.queues = append(m.queues, &queueMove{Move: m, queue: q, target: target.ID, held: make(map[string]lease), blocked: make(map[string]bool)})
+		m.queues = append(m.queues, move)
 	}
 	if len(problems) > domain.MaxBatch {
 		problems = append(problems[:domain.MaxBatch], fmt.Errorf("and %d more", len(problems)-domain.MaxBatch))
 	}
-	if redriven > 0 && problems == nil {
+	if len(problems) > 0 {
+		return 0, fmt.Errorf("%w\nno message was received from the source", errors.Join(problems...))
+	}
+	if redriven > 0 {
 		m.Report(fmt.Sprintf("queues with a redrive policy (%d): each run that leaves a message at the source counts towards its maxReceiveCount", redriven))
 	}
-	return len(queues), errors.Join(problems...)
+	return len(queues), nil
+}
+
+func (m *Move) prepareQueue(ctx context.Context, q *queue, project destination) (*queueMove, error) {
+	if q.unreadable != nil {
+		return nil, q.unreadable
+	}
+	target := project.queues[q.name]
+	if err := m.check(q, target); err != nil {
+		return nil, err
+	}
+	if err := m.checkAccess(ctx, target.ID); err != nil {
+		return nil, err
+	}
+	if err := project.checkRoom(target); err != nil && !m.Force {
+		return nil, err
+	}
+	move := &queueMove{
+		Move: m, queue: q, target: target.ID,
+		deadLetterSources: make(map[string]bool), held: make(map[identity]lease), blocked: make(map[string]bool),
+	}
+	for _, source := range target.DeadSources {
+		move.deadLetterSources[source.Name] = m.checkAccess(ctx, source.ID) == nil
+	}
+	return move, nil
 }
 
 func (m *Move) check(q *queue, target api.Queue) error {
@@ -122,27 +150,35 @@ func count(a sqsqueue.Attributes) int {
 // Progress returns how many messages have been moved, and about how many the source had at the start.
 func (m *Move) Progress() (moved, backlog int64) { return m.moved.Load(), m.backlog }
 
+// Confirming returns how much longer all queues must seem empty until the move ends. ok is false while one of them has messages.
+func (m *Move) Confirming() (left time.Duration, ok bool) {
+	lasted, ok := m.emptiness.lasted()
+	return m.CountLag - lasted, ok && lasted < m.CountLag
+}
+
 // Run moves the prepared queues. The failure of one does not stop the others. When ctx ends, it finishes the requests under way.
 func (m *Move) Run(ctx context.Context) []Result {
-	m.memory, m.receivers = semaphore.NewWeighted(memory), semaphore.NewWeighted(extraReceivers)
-	last := make(map[string]bool) // dead-letter queues, which the receives from other queues can add to
+	m.memory = semaphore.NewWeighted(memory)
+	m.receivers = semaphore.NewWeighted(extraReceivers)
 	for _, q := range m.queues {
-		target := q.attributes.Redrive().Target
-		last[target[strings.LastIndex(target, ":")+1:]] = !m.Follow
+		m.emptiness.markBusy(q)
+	}
+	slots := make(chan struct{}, queuesAtOnce)
+	if m.Follow {
+		slots = make(chan struct{}, len(m.queues))
 	}
 	results := make([]Result, len(m.queues))
-	for _, phase := range []bool{false, true} {
-		var all errgroup.Group
-		if !m.Follow {
-			all.SetLimit(queuesAtOnce)
-		}
-		for i, q := range m.queues {
-			if last[q.name] == phase {
-				all.Go(func() error { results[i] = q.run(ctx); return nil })
-			}
-		}
-		_ = all.Wait() // the results have the errors
+	var all sync.WaitGroup
+	for i, q := range m.queues {
+		slots <- struct{}{}
+		q.releaseSlot = sync.OnceFunc(func() { <-slots })
+		all.Go(func() {
+			defer q.releaseSlot()
+			defer m.emptiness.markIdle(q)
+			results[i] = q.run(ctx)
+		})
 	}
+	all.Wait()
 	return results
 }
 

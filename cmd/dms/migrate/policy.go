@@ -8,9 +8,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"dms/mapping/domain"
 	"dms/mapping/policy"
+	"dms/tenancy"
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 )
@@ -55,9 +57,16 @@ func (t *translator) policy(object string, owner arn.ARN, text string) string {
 		source.Text = `{"Statement":` + string(raw) + "}"
 		compiled, name := policy.Compile(source), fmt.Sprintf("%s: Policy statement %q", object, cmp.Or(st.Sid, fmt.Sprint("#", i+1)))
 		others := strings.ReplaceAll(t.outsiders(string(raw)), t.account, owner.AccountID) // as the source names them
+		denied := ""
+		if st.Effect == "Deny" {
+			denied = t.deniedToAll(compiled, string(raw), others != "")
+		}
 		switch err := compiled.Check(nil); {
 		case err != nil:
 			t.omit("%s, a Deny that DMS cannot enforce: %v", name, errors.Unwrap(err))
+		case denied != "":
+			kept = append(kept, raw)
+			t.omit("%s is kept, and will deny %s to every caller of the project; %s", name, denied, remedy(others))
 		case others == "":
 			kept = append(kept, raw)
 		case st.Effect == "Deny":
@@ -86,4 +95,41 @@ func (t *translator) outsiders(statement string) string {
 	found = append(found, slices.DeleteFunc(awsName.FindAllString(statement, -1), portable.MatchString)...)
 	slices.Sort(found)
 	return strings.Join(slices.Compact(found), ", ")
+}
+
+// situational matches the condition keys whose values differ between the requests of one caller.
+var situational = regexp.MustCompile(`(?i)"(aws:(SourceIp|CurrentTime|EpochTime)|sns:(Protocol|Endpoint))"`)
+
+// deniedToAll lists the actions that the only statement of a policy denies to every role of the project. It ignores management
+// actions unless the statement names outsiders, because denying those to all is a common safeguard.
+func (t *translator) deniedToAll(p *policy.Policy, statement string, namesOutsiders bool) string {
+	if situational.MatchString(statement) {
+		return ""
+	}
+	actions := []policy.Action{policy.Send, policy.Receive, policy.Settle}
+	if namesOutsiders {
+		actions = append(actions, policy.Describe, policy.Update, policy.Delete, policy.Action{Queue: "PurgeQueue", Topic: "SetTopicAttributes"})
+	}
+	var denied []string
+	for _, action := range actions {
+		allowed := func(role tenancy.Role) bool {
+			arns := []string{policy.UserARN(t.account, "any"), policy.RoleARN(t.account, string(role))}
+			return p.Evaluate(&policy.Request{Action: action, Account: t.account, ARNs: arns, Secure: true, Time: time.Now()}).Allowed
+		}
+		name := p.ActionName(action)
+		if !slices.ContainsFunc(projectRoles, allowed) && !slices.Contains(denied, name) {
+			denied = append(denied, name)
+		}
+	}
+	return strings.Join(denied, ", ")
+}
+
+var projectRoles = []tenancy.Role{tenancy.Viewer, tenancy.Producer, tenancy.Consumer, tenancy.Manager}
+
+// remedy says how to correct a Deny that applies to every caller, given the outsiders that it names.
+func remedy(outsiders string) string {
+	if outsiders == "" {
+		return "exempt a role or access key, unless that is intended"
+	}
+	return "DMS has no " + outsiders + ", so exempt a role or access key of the project instead"
 }

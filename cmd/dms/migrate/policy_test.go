@@ -23,6 +23,11 @@ func TestPoliciesGrantNothingOutsideTheProject(t *testing.T) {
 		{"Allow", `"Principal":{"AWS":"arn:aws-cn:iam::111111111111:role/manager"}`, false, "111111111111:role/manager"},
 		{"Allow", `"Principal":{"Service":"events.amazonaws.com"}`, false, "allows events.amazonaws.com"},
 		{"Deny", `"NotPrincipal":{"AWS":"333333333333"}`, true, "is kept"},
+		{"Deny", `"Principal":"*","Condition":{"ArnNotEquals":{"aws:PrincipalArn":"arn:aws-cn:iam::111111111111:role/app"}}`, true, "to every caller"},
+		{"Deny", `"Principal":"*","Condition":{"ArnNotEquals":{"aws:SourceArn":"arn:aws-cn:sns:*:111111111111:t"}}`, true, "to every caller"},
+		{"Deny", `"NotPrincipal":{"AWS":"arn:aws-cn:iam::111111111111:role/manager"}`, true, "names need review"},
+		{"Deny", `"Principal":"*","Condition":{"Bool":{"aws:SecureTransport":"false"}}`, true, ""},
+		{"Deny", `"Principal":"*","Condition":{"NotIpAddress":{"aws:SourceIp":"10.0.0.0/8"}}`, true, ""},
 		{"Deny", `"Principal":"*","Condition":{"StringNotEquals":{"aws:PrincipalOrgID":"o-1"}}`, false, "cannot enforce"},
 	} {
 		tr := translator{account: project}

@@ -28,6 +28,8 @@ const (
 	minWeight = 256 << 10
 	// A receive waits for shortWait seconds, or for longWait in a move that follows.
 	shortWait, longWait = 1, 20
+	// idleWait is the longest wait, in seconds, of a receive from a queue that seems empty.
+	idleWait = 5
 )
 
 // queueMove moves one queue. Receivers pass batches to one goroutine, which stores as many as are waiting in one request and then
@@ -36,6 +38,11 @@ type queueMove struct {
 	*Move
 	*queue
 	target string // the queue's ID in the project
+	// deadLetterSources has the project's queues whose dead-letter queue is the target, and whether the caller may send to each.
+	deadLetterSources map[string]bool
+
+	releaseSlot func() // lets another queue start; see queuesAtOnce
+	knownEmpty  atomic.Bool
 
 	fail      func(error) // stops the move at its first error
 	batches   chan batch
@@ -46,7 +53,7 @@ type queueMove struct {
 	deleted   atomic.Int64
 
 	mu   sync.Mutex
-	held map[string]lease // by message ID: received and not deleted
+	held map[identity]lease // received and not deleted
 
 	rejected, left int             // left also counts the messages behind a rejected one; only the storing goroutine uses these
 	blocked        map[string]bool // FIFO keys with a rejected message
@@ -99,39 +106,80 @@ func (q *queueMove) run(ctx context.Context) Result {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	q.hide(ctx, 0, 0)
-	if a, err := q.Source.attributes(ctx, q.queue); err == nil {
-		r.Remaining = new(count(a))
+	a, err := q.Source.attributes(ctx, q.queue)
+	if remaining := count(a); err == nil && (remaining > 0 || q.knownEmpty.Load()) {
+		r.Remaining = &remaining
 	}
 	return r
 }
 
-// poll receives until the queue is empty, or has yielded nothing for longer than a killed move hides its messages.
+// poll receives until the queue is known to be empty, or the messages that remain cannot be moved. A move that follows never ends.
 func (q *queueMove) poll(ctx context.Context) error {
-	wait := int32(shortWait)
-	if q.Follow {
-		wait = longWait
-	}
+	// A queue that yields nothing is given the time for a killed move's messages to reappear, and for its counts to fall.
+	patience := q.Visibility + 5*time.Second + q.CountLag
+	idle := false
 	for active := time.Now(); ctx.Err() == nil; {
 		busy := q.pending.Load() > 0 || q.extra.Load() > 0 // the source may hold back messages until those are deleted
-		n, err := q.receive(ctx, wait)
+		n, err := q.receive(ctx, q.waitSeconds(idle))
 		if err != nil {
 			return err
 		}
-		if n > 0 || busy || q.Follow {
+		if idle = n == 0 && !busy; !idle {
 			active = time.Now()
 			continue
 		}
-		var remaining int
-		err = q.retry(ctx, func(context.Context) error {
-			a, err := q.Source.attributes(ctx, q.queue)
-			remaining = count(a)
+		q.releaseSlot()
+		remaining, err := q.checkEmpty(ctx)
+		if err != nil {
 			return err
-		})
-		if err != nil || remaining <= len(q.leases(0)) || time.Since(active) > q.Visibility+5*time.Second {
-			return err
+		}
+		rejected := len(q.leases(0))
+		onlyRejected := rejected > 0 && remaining <= rejected
+		stuck := remaining > 0 && time.Since(active) > patience
+		if !q.Follow && (q.knownEmpty.Load() || onlyRejected || stuck) {
+			return nil
 		}
 	}
 	return nil
+}
+
+func (q *queueMove) waitSeconds(idle bool) int32 {
+	switch {
+	case q.Follow:
+		return longWait
+	case idle && q.CountLag >= CountLag:
+		return idleWait
+	}
+	return shortWait
+}
+
+// checkEmpty follows a receive without messages. It returns the source's count, and updates knownEmpty.
+func (q *queueMove) checkEmpty(ctx context.Context) (remaining int, _ error) {
+	asked := time.Now()
+	err := q.retry(ctx, func(context.Context) error {
+		a, err := q.Source.attributes(ctx, q.queue)
+		remaining = count(a)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	if remaining > 0 || len(q.leases(0)) > 0 {
+		q.markBusy()
+		return remaining, nil
+	}
+	q.emptiness.markIdle(q)
+	lasted, allIdle := q.emptiness.lasted()
+	lastedWhenAsked := max(lasted-time.Since(asked), 0)
+	if allIdle && lastedWhenAsked >= q.CountLag {
+		q.knownEmpty.Store(true)
+	}
+	return 0, nil
+}
+
+func (q *queueMove) markBusy() {
+	q.knownEmpty.Store(false)
+	q.emptiness.markBusy(q)
 }
 
 // receive passes on one batch, and returns its size. A full batch starts another receiver, which ends when it gets no full batch.
@@ -153,14 +201,19 @@ func (q *queueMove) receive(ctx context.Context, wait int32) (int, error) {
 	if err != nil || len(out.Messages) == 0 {
 		return 0, err
 	}
+	q.markBusy()
+	ids := make([]identity, len(out.Messages))
+	for i, m := range out.Messages {
+		ids[i] = identify(q.arn.AccountID, m)
+	}
 	q.mu.Lock()
-	for _, m := range out.Messages {
-		q.held[aws.ToString(m.MessageId)] = lease{m.ReceiptHandle, time.Now()}
+	for i, m := range out.Messages {
+		q.held[ids[i]] = lease{m.ReceiptHandle, time.Now()}
 	}
 	q.mu.Unlock()
 	var b batch
-	for _, received := range out.Messages {
-		m, err := q.convert(received)
+	for i, received := range out.Messages {
+		m, err := q.convert(received, ids[i])
 		if err != nil {
 			return 0, err
 		}
@@ -201,8 +254,6 @@ func (q *queueMove) finish(ctx context.Context, b batch) {
 		if err != nil {
 			return err
 		}
-		q.deleted.Add(int64(len(out.Successful)))
-		q.moved.Add(int64(len(out.Successful)))
 		var again []*message
 		q.mu.Lock()
 		defer q.mu.Unlock()
@@ -213,8 +264,14 @@ func (q *queueMove) finish(ctx context.Context, b batch) {
 				if again, err = append(again, m), errors.New(aws.ToString(f.Code)+": "+aws.ToString(f.Message)); !f.SenderFault {
 					err = fmt.Errorf("%w: %w", errTransient, err)
 				}
-			} else if q.held[m.id].handle == m.handle {
-				delete(q.held, m.id)
+				continue
+			}
+			if q.held[m.identity].handle == m.handle {
+				delete(q.held, m.identity)
+			}
+			if q.distinct.add(q, m.identity) {
+				q.deleted.Add(1)
+				q.moved.Add(1)
 			}
 		}
 		stored = again

@@ -23,6 +23,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -37,6 +38,8 @@ type Options struct {
 	Profile, Region, Endpoint string
 	// TargetEndpoint and TargetKey belong to DMS. The AWS variables of a shell often do too, so Open checks for them.
 	TargetEndpoint, TargetKey string
+	// MFACode returns the current code of an MFA device, for a profile with mfa_serial.
+	MFACode func(device string) (string, error)
 }
 
 // Source is one region of an SQS and SNS account.
@@ -49,7 +52,8 @@ type Source struct {
 func Open(ctx context.Context, o Options) (*Source, error) {
 	client := awshttp.NewBuildableClient().WithTimeout(time.Minute).WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns })
 	cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(o.Profile), config.WithRegion(o.Region),
-		config.WithBaseEndpoint(o.Endpoint), config.WithHTTPClient(client), config.WithRetryer(newRetryer))
+		config.WithBaseEndpoint(o.Endpoint), config.WithHTTPClient(client), config.WithRetryer(newRetryer),
+		config.WithAssumeRoleCredentialOptions(o.useMFA))
 	if err != nil {
 		return nil, fmt.Errorf("configure the source: %w", err)
 	}
@@ -77,6 +81,16 @@ func Open(ctx context.Context, o Options) (*Source, error) {
 		return nil, fmt.Errorf("the AWS access key %q is the key for this DMS, not for the source; pass --source-profile, or change AWS_ACCESS_KEY_ID", o.TargetKey)
 	}
 	return s, nil
+}
+
+// useMFA lets a role that requires MFA be assumed. Its session lasts as long as with the AWS CLI, because a renewal needs a new code.
+func (o Options) useMFA(role *stscreds.AssumeRoleOptions) {
+	if role.SerialNumber == nil {
+		return
+	}
+	device := *role.SerialNumber
+	role.TokenProvider = func() (string, error) { return o.MFACode(device) }
+	role.Duration = cmp.Or(role.Duration, time.Hour)
 }
 
 func hostOf(endpoint string) string {
@@ -110,6 +124,7 @@ type queue struct {
 	name, url  string
 	arn        arn.ARN
 	attributes sqsqueue.Attributes
+	unreadable error // why the ARN and the attributes are unknown
 }
 
 func (q *queue) fifo() bool { return strings.HasSuffix(q.name, sqsqueue.FIFO) }
@@ -145,12 +160,12 @@ func (s *Source) queues(ctx context.Context, patterns []string) (selected []*que
 		}
 	}
 	slices.SortFunc(selected, func(a, b *queue) int { return cmp.Compare(a.name, b.name) })
-	return selected, names, each(ctx, len(selected), func(ctx context.Context, i int) (err error) {
+	return selected, names, each(ctx, len(selected), func(ctx context.Context, i int) error {
 		q := selected[i]
-		if q.attributes, err = s.attributes(ctx, q); err == nil {
-			q.arn, err = arn.Parse(q.attributes[sqsqueue.QueueArn])
+		if q.attributes, q.unreadable = s.attributes(ctx, q); q.unreadable == nil {
+			q.arn, q.unreadable = arn.Parse(q.attributes[sqsqueue.QueueArn])
 		}
-		return about("queue", q.name, err)
+		return ctx.Err()
 	})
 }
 

@@ -3,14 +3,12 @@ package migrate
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"dms/facade/api"
 	"dms/facade/apierror"
@@ -20,6 +18,7 @@ import (
 	"dms/tenancy/base/errcode"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
 
@@ -27,20 +26,20 @@ import (
 const maxLeft = 1000
 
 type message struct {
-	id, key string
-	handle  *string
-	json    []byte // an api.NewMessage
-	stored  bool
+	identity identity
+	id, key  string
+	handle   *string
+	json     []byte // an api.NewMessage
+	stored   bool
 }
 
-// convert encodes the message that SendMessage would have stored. DMS deduplicates it by its message ID. Its deduplication ID would
-// lose messages: a backlog can hold the same one twice, sent more than five minutes apart.
-func (q *queueMove) convert(in types.Message) (*message, error) {
+// convert encodes the message that SendMessage would have stored. DMS deduplicates it by its identity.
+func (q *queueMove) convert(in types.Message, id identity) (*message, error) {
 	c := sqsqueue.Content{
 		Body: aws.ToString(in.Body), Attributes: make(sqsqueue.MessageAttributes), Trace: in.Attributes[sqsqueue.TraceHeader],
 		GroupID: in.Attributes["MessageGroupId"], DeduplicationID: in.Attributes["MessageDeduplicationId"],
 	}
-	m := &message{id: aws.ToString(in.MessageId), key: c.GroupID, handle: in.ReceiptHandle}
+	m := &message{identity: id, id: aws.ToString(in.MessageId), key: c.GroupID, handle: in.ReceiptHandle}
 	if m.id == "" || q.fifo() && m.key == "" {
 		return nil, errors.New("the source returned a message without its MessageId or MessageGroupId")
 	}
@@ -51,8 +50,11 @@ func (q *queueMove) convert(in types.Message) (*message, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := sha256.Sum256([]byte(q.arn.AccountID + " " + in.Attributes["DeadLetterQueueSourceArn"] + " " + m.id))
-	m.json = fmt.Appendf(payload[:len(payload)-1], `,"source_id":"%x"}`, id[:16])
+	m.json = payload[:len(payload)-1]
+	if failedIn, _ := arn.Parse(in.Attributes["DeadLetterQueueSourceArn"]); q.deadLetterSources[failedIn.Resource] {
+		m.json = fmt.Appendf(m.json, `,"dead_letter_source":%q`, failedIn.Resource)
+	}
+	m.json = fmt.Appendf(m.json, `,"source_id":"%x"}`, id[:])
 	return m, nil
 }
 
@@ -97,7 +99,7 @@ func (q *queueMove) store(ctx context.Context, all []*message) error {
 	err := q.retry(ctx, func(ctx context.Context) error { return q.send(ctx, send) })
 	e, ok := errors.AsType[*client.Error](err)
 	switch {
-	case !ok || !is(e.Code, errcode.BadFields) && !is(e.Code, errcode.MessageTooBig) || strings.Contains(e.Message, "source_id"): // an older node
+	case !ok || !is(e.Code, errcode.BadFields) && !is(e.Code, errcode.MessageTooBig):
 		return err
 	case len(send) > 1:
 		if err := q.store(ctx, send[:len(send)/2]); err != nil {
@@ -122,7 +124,7 @@ func (q *queueMove) send(ctx context.Context, all []*message) error {
 	}
 	var out api.SendResult
 	body := json.RawMessage(slices.Concat([]byte(`{"messages":[`), bytes.Join(encoded, []byte(",")), []byte("]}")))
-	if err := q.Target.Call(ctx, http.MethodPost, "/queues/"+q.target+"/bulk/import", body, &out); err != nil {
+	if err := q.Target.Call(ctx, http.MethodPost, importPath(q.target), body, &out); err != nil {
 		return err
 	}
 	if len(out.Messages) != len(all) {
