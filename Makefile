@@ -319,6 +319,7 @@ golden: tools ## Regenerate golden files and reference pages; review the diff be
 	@go list -f '{{.Dir}}' ./... | while read -r dir; do \
 		if grep -qs 'flag.Bool("update"' "$$dir"/*_test.go; then (cd "$$dir" && go test -count=1 . -update </dev/null); fi; \
 	done
+	cd e2e && go test -count=1 ./wronginput -update
 	git status --short -- '*.golden' deploy/docs/reference deploy/package/dms.1
 
 .PHONY: vuln

@@ -68,11 +68,11 @@ func (a *Adapter) changeTags(c *middleware.Call, req api.TagAction) error {
 	if err := c.Enforce(c.Queue.Queue, action); err != nil {
 		return err
 	}
-	if len(req.Tags) > domain.MaxTags {
-		return &errcode.Error{Code: errcode.TooManyTags}
-	}
 	seen := make(map[string]bool)
 	tags, err := decode.Each("tags", req.Tags, func(t api.Tag) (domain.Tag, error) {
+		if len(seen) == domain.MaxTags {
+			return domain.Tag{}, &errcode.Error{Code: errcode.TooManyTags}
+		}
 		if seen[t.Key] {
 			return domain.Tag{}, errcode.Errorf(errcode.DuplicateTag, "tag key %q is given twice", t.Key)
 		}
