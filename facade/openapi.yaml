@@ -533,6 +533,10 @@ paths:
       operationId: ackDeadLetters
       tags: [dead letters]
       summary: Acknowledge dead letters
+      description: |
+        The group's dead letters in its dead-letter queue are not delivered. List them with peekMessages, and acknowledge
+        each with the handler `DEAD_LETTER_QUEUE_ID:SEQUENCE`, which needs the consume permission on that queue. Such a
+        request has no other handlers, and fails unless it has removed all its dead letters.
       requestBody:
         required: true
         content:
@@ -2770,8 +2774,9 @@ paths:
         Browsing does not affect counters, ordering or delivery. Each request scans a limited number of
         messages, so continue while the response has `next`, even if the page is empty.
         `backlog` and `in_flight` begin with the messages redriven to the group, under their original
-        sequence numbers. `dead_letters` are those that the groups store, followed by theirs in each dead-letter
-        queue that the caller may inspect. Without `group_id`, those of a dead-letter queue include its own backlog.
+        sequence numbers, and `queue` with the redriven messages whose originals it no longer has. `dead_letters` are those that the groups store, followed by theirs in each dead-letter
+        queue that the caller may inspect. Without `group_id`, those of a dead-letter queue include the messages
+        of its own backlog that have failed elsewhere. So do those of its SQS or first group, unless that has a dead-letter queue.
       parameters:
         - name: include_last_sequence
           in: query
@@ -2829,6 +2834,10 @@ paths:
           in: query
           description: Text that the body must contain, ignoring case and JSON escaping.
           schema: {type: string, maxLength: 1024}
+        - name: numbering
+          in: query
+          description: What `from_sequence` and the filter's `sequence` mean.
+          schema: {$ref: '#/components/schemas/Numbering'}
         - name: filter
           in: query
           description: A CEL expression over sequence, id, sent, labels, size, body, attributes, group_key, reason and cause.
@@ -2870,7 +2879,9 @@ paths:
       operationId: showMessage
       tags: [messages]
       summary: Show a message and its state in each group
-      description: Also shows a message that has been consumed but is still stored, or that remains only as a dead letter.
+      description: |
+        Also shows a message that has been consumed but is still stored, or that remains only as a dead letter.
+        A message that has moved to a dead-letter queue needs the permission to read that queue.
       parameters:
         - $ref: '#/components/parameters/Explain'
       responses:
@@ -2918,6 +2929,7 @@ paths:
         Searches the queue, its delayed messages, its dead letters and its redriven messages, newest
         first and within bounds. It also finds a message by the ID that it had before it was copied or
         redriven. It needs the `inspect` or `consume` permission, and returns `message` only with `inspect`.
+        It omits `message` if that has moved to a dead-letter queue that the caller may not read.
       parameters:
         - $ref: '#/components/parameters/Explain'
         - name: cursor
@@ -3042,14 +3054,14 @@ paths:
       description: |
         Starts a job that moves the existing dead letters, except those that are in flight or
         acknowledged. Each message is stored at the target before its dead letter is removed, so a node
-        failure can cause a duplicate. Selecting dead letters by anything but their sequence also needs
+        failure can cause a duplicate. Selecting dead letters by anything but their sequence or ID also needs
         the inspect or consume permission, even in a dry run.
 
         The target `group` redelivers them only to their original group, ahead of the queue's messages.
         The target `queue` sends them as new messages, which all groups receive.
 
         A group's dead letters include its messages in its dead-letter queue, if the caller manages that queue.
-        Without `group_id`, the queue must be a dead-letter queue, and each of its messages returns to its own
+        Without `group_id`, the queue must be a dead-letter queue, and each of its dead letters returns to its own
         group or queue. In both cases, the target `other` needs the consume permission on the dead-letter queue,
         and the other targets return a subscription's dead letter only to that subscription.
       requestBody:
@@ -6980,8 +6992,24 @@ components:
           maxItems: 1000
           items: {type: integer, minimum: 1}
           description: The dead letters that the group stores or, without group_id, the messages of the dead-letter queue. In-flight ones are skipped. If omitted, all are purged.
+        message_ids: {$ref: '#/components/schemas/DeadLetterIDs'}
+        numbering: {$ref: '#/components/schemas/Numbering'}
         cause: {type: string, minLength: 1, description: Purge only dead letters with this cause. Repeat the request if it times out.}
         filter: {type: string, minLength: 1, maxLength: 1024, description: Purge only dead letters that match this CEL expression.}
+    DeadLetterIDs:
+      type: array
+      minItems: 1
+      maxItems: 1000
+      items: {type: string}
+      description: Selects the dead letters that have one of these message IDs, or had it before a copy or redrive. An alternative to `sequences`.
+    Numbering:
+      type: string
+      enum: [store, queue]
+      default: store
+      description: |
+        What `sequence` means in a filter. `store` is the field `sequence` of a listed message, which numbers dead letters
+        and delayed messages separately. `queue` is the number that the message has or had in the queue of the URL, as the
+        CLI and the console show it: `dead.source_sequence` unless that queue stores the dead letter, and 0 while it is delayed.
     Purged:
       type: object
       additionalProperties: false
@@ -7078,10 +7106,12 @@ components:
       additionalProperties: false
       required: [target]
       properties:
-        group_id: {type: string, description: The group that owns the dead letters. Omit it for all messages of a dead-letter queue.}
+        group_id: {type: string, description: The group that owns the dead letters. Omit it for all dead letters in a dead-letter queue.}
         target: {type: string, enum: [group, queue, other]}
         queue_id: {type: [string, 'null'], description: The destination queue for the target `other`. The caller needs the manage permission on it too.}
         sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, minimum: 1}, description: 'The dead letters that the group stores or, without group_id, the messages of the dead-letter queue. Omit for all. Null and an empty array are rejected.'}
+        message_ids: {$ref: '#/components/schemas/DeadLetterIDs'}
+        numbering: {$ref: '#/components/schemas/Numbering'}
         cause: {type: string, minLength: 1}
         group_key: {type: string, minLength: 1}
         labels: {type: [array, 'null'], items: {type: string}}

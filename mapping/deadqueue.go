@@ -17,37 +17,49 @@ import (
 // This file finds dead-letter queues, and has the parts of a redrive or purge that are specific to them.
 
 // DeadLetterQueues returns those of a group. Without a group, it returns those of the queue, led by the queue itself if it is one.
+// The queue itself is also that of its schema.Record.HolderGroup, unless that group has another.
 func (b *Broker) DeadLetterQueues(ctx context.Context, ref domain.GroupRef) (all []domain.DeadLetterQueue, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
-		if ref.Group == "" && !q.IsTopic() {
-			sources, err := s.deadLetterSources(ctx, q)
-			if err != nil {
-				return err
-			}
-			if len(sources) > 0 || r.SharedDeadLetters { // another project must not be able to make all its messages dead letters
-				all = append(all, domain.DeadLetterQueue{Holder: domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0}, Sources: sources})
-			}
+		if all, err = s.deadLetterQueuesOfGroups(ctx, q, r, ref.Group); err != nil {
+			return err
 		}
-		for _, g := range r.Groups {
-			if ref.Group != "" && ref.Group != g.ID {
-				continue
-			}
-			to, err := s.deadLetterQueueOf(ctx, q.Settings(r), g)
-			if err != nil {
-				return err
-			}
-			if to == nil || slices.ContainsFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == to.Ref.Queue }) {
-				continue
-			}
-			h := domain.Holder{Queue: to.Ref.Queue, From: q.Name}
-			if !g.SQS {
-				h.Subscription = ref.Group
-			}
-			all = append(all, domain.DeadLetterQueue{Holder: h, Sources: []domain.Group{groupOf(q.Ref, g)}})
+		meansItself := ref.Group == "" || ref.Group == r.HolderGroup() && len(all) == 0
+		if !meansItself || q.IsTopic() {
+			return nil
+		}
+		sources, err := s.deadLetterSources(ctx, q)
+		if err != nil {
+			return err
+		}
+		if len(sources) > 0 || r.SharedDeadLetters { // another project must not be able to make all its messages dead letters
+			itself := domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0, OnlyFailed: true}
+			all = slices.Insert(all, 0, domain.DeadLetterQueue{Holder: itself, Sources: sources})
 		}
 		return nil
 	})
 	return all, store.ToError(err)
+}
+
+// deadLetterQueuesOfGroups returns the queues to which one group of q, or else all, send their dead letters.
+func (s *session) deadLetterQueuesOfGroups(ctx context.Context, q *store.Queue, r *schema.Record, only domain.GroupID) (all []domain.DeadLetterQueue, _ error) {
+	for _, g := range r.Groups {
+		if only != "" && only != g.ID {
+			continue
+		}
+		to, err := s.deadLetterQueueOf(ctx, q.Settings(r), g)
+		if err != nil {
+			return nil, err
+		}
+		if to == nil || to.Ref == q.Ref || slices.ContainsFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == to.Ref.Queue }) {
+			continue
+		}
+		h := domain.Holder{Queue: to.Ref.Queue, From: q.Name}
+		if !g.SQS {
+			h.Subscription = only
+		}
+		all = append(all, domain.DeadLetterQueue{Holder: h, Sources: []domain.Group{groupOf(q.Ref, g)}})
+	}
+	return all, nil
 }
 
 // deadLetterQueueOf returns nil if the group has none.

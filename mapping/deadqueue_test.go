@@ -8,8 +8,6 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
-	"dms/mapping/store"
-	"dms/tenancy/base/errcode"
 )
 
 // heldFixture has a dead-letter queue, and another queue as the destination of redrives.
@@ -61,20 +59,50 @@ func TestInterruptedRedriveFromADeadLetterQueueMovesOnce(t *testing.T) {
 	}
 }
 
-// A node of 0.7.0 does not know Holder, and runs the record as a move task.
-func TestPreviousReleaseCannotRunASelectiveRedrive(t *testing.T) {
+// The node of a job fails while it removes the dead letters of a batch, and before it saves their count.
+func TestAJobCountsWhatItsFailedNodeHasMoved(t *testing.T) {
 	t.Parallel()
-	f := newHeldFixture(t)
-	send(t, f.b, f.queue, "a")
-	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToOther, Other: f.readers.Queue, Holder: f.holder, Search: domain.Search{Text: "z"}})
-	noError(t, err)
-	finished(t, f.b, f.group, job.ID)
-	s, _ := f.opened(t)
-	record, _, err := s.readJob(t.Context(), job.ID)
-	noError(t, err)
-	record.Request.Holder, record.Backlog, record.Skipped = nil, "", 0
-	if moved, err := (&redrive{s: s, id: job.ID, Job: record}).step(t.Context()); moved > 0 || !store.Has(err, errcode.GroupNotFound) {
-		t.Errorf("moved %d, %v", moved, err)
+	for name, start := range map[string]func(*testing.T) *redrive{
+		"of a group": func(t *testing.T) *redrive {
+			f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
+			send(t, f.b, f.queue, "a", "b", "c")
+			deadLetterNext(t, f.b, f.group, 3)
+			s, _ := f.opened(t)
+			r, err := s.openDeadLetters(t.Context(), f.group, nil, false)
+			noError(t, err)
+			r.id, r.Job = "job", schema.Job{Queue: f.queue.Queue, Group: f.group.Group, State: domain.JobRunning}
+			r.Request.Target = domain.ToGroup
+			noError(t, r.measure(t.Context()))
+			return r
+		},
+		"of a dead-letter queue": func(t *testing.T) *redrive {
+			f := newHeldFixture(t)
+			send(t, f.b, f.queue, "a", "b", "c")
+			return f.job(t)
+		},
+		"move task": func(t *testing.T) *redrive {
+			f := newHeldFixture(t)
+			send(t, f.b, f.queue, "a", "b", "c")
+			s, _ := f.opened(t)
+			r := &redrive{s: s, id: "job", Job: schema.Job{Queue: f.queue.Queue, Group: f.group.Group, State: domain.JobRunning, Total: 3, End: 1}}
+			r.Request.Redrive = domain.Redrive{Target: domain.ToOther, Other: f.readers.Queue, Queued: true}
+			return r
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			crashed := start(t)
+			noError(t, crashed.save(t.Context()))
+			_, err := crashed.step(t.Context())
+			noError(t, err)
+			successor := &redrive{s: crashed.s, id: crashed.id}
+			successor.Job, successor.revision, err = crashed.s.readJob(t.Context(), crashed.id)
+			noError(t, err)
+			noError(t, successor.run(t.Context()))
+			if successor.State != domain.JobDone || successor.Moved != 3 || successor.Skipped != 0 {
+				t.Errorf("the job is %+v, want it done with 3 moved", successor.Job)
+			}
+		})
 	}
 }
 

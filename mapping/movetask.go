@@ -203,8 +203,7 @@ func (r *redrive) moveSome(ctx context.Context, limit int) (found bool, err erro
 			n++
 		}
 		if err == nil {
-			n, err = r.storeMoved(ctx, target, rest[:n])
-			err = cmp.Or(r.deleteMoved(ctx, rest[:n]), err)
+			n, err = r.moveTo(ctx, target, rest[:n])
 		}
 		if err != nil {
 			release()
@@ -213,6 +212,17 @@ func (r *redrive) moveSome(ctx context.Context, limit int) (found bool, err erro
 		rest = rest[n:]
 	}
 	return true, nil
+}
+
+// moveTo moves the first n messages to their destination. Without an error, n is at least 1.
+func (r *redrive) moveTo(ctx context.Context, target *store.Queue, all []domain.Delivery) (n int, err error) {
+	n, err = r.storeMoved(ctx, target, all)
+	stored := make([]uint64, n)
+	for i, d := range all[:n] {
+		stored[i] = d.Meta.Sequence
+	}
+	unrecorded := r.recordRemoving(ctx, r.Job, stored) // the deletion must follow in any case, or a freeze could duplicate them
+	return n, cmp.Or(r.deleteMoved(ctx, all[:n]), err, unrecorded)
 }
 
 // deleteMoved deletes messages that are stored at their destination, and counts them.

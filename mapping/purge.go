@@ -65,7 +65,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 			return 0, err
 		}
 	}
-	if len(p.Sequences) > 0 || !p.Search().Empty() || p.Holder != nil {
+	if p.Selective() || p.Holder != nil {
 		return s.purgeSelected(ctx, q, p)
 	}
 	stream, filter := schema.StreamName(ref.Queue), ""
@@ -143,12 +143,12 @@ func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p doma
 		return 0, err
 	}
 	r.id, r.wanted = domain.JobID(uuid.New().String()), wanted
-	r.Request.Sequences, r.Request.Holder = slices.Compact(slices.Sorted(slices.Values(p.Sequences))), p.Holder
-	if err := r.measure(ctx); err != nil {
+	r.Request.Redrive = domain.Redrive{Sequences: slices.Compact(slices.Sorted(slices.Values(p.Sequences))), Search: p.Search(), Holder: p.Holder}
+	if err := r.measureChosen(ctx, p.IDs); err != nil {
 		return 0, store.ToError(err)
 	}
 	for r.Through < r.End {
-		purged, err := r.purgeBatch(ctx, p.DryRun)
+		purged, err := r.purgeBatch(ctx, p)
 		if err != nil {
 			return n, store.ToError(err)
 		}
@@ -158,11 +158,11 @@ func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p doma
 }
 
 // purgeBatch removes and counts the next selected dead letters. It pauses their delivery, and times out before that pause expires.
-func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
+func (r *redrive) purgeBatch(ctx context.Context, p domain.Purge) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
 	var done groupstate.SeqRanges
-	if !dryRun {
+	if !p.DryRun {
 		release, err := r.holdDeadLetters(ctx)
 		if err != nil {
 			return 0, err
@@ -170,14 +170,14 @@ func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 		defer func() { release(false, done, nil) }()
 	}
 	chosen, err := r.choose(ctx)
-	if err != nil || dryRun {
+	if err != nil || p.DryRun {
 		return len(chosen), err
 	}
 	seqs := make([]uint64, len(chosen))
 	for i, f := range chosen {
 		seqs[i] = f.Seq
 	}
-	removed, err := r.remove(ctx, seqs, false)
+	removed, err := r.remove(ctx, seqs, p.Acknowledge)
 	if err != nil {
 		return 0, err
 	}

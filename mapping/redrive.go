@@ -70,7 +70,7 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 			r.Returns, r.Request.Target = req.Target, domain.ToSources
 		}
 	}
-	if err := r.measure(ctx); err != nil {
+	if err := r.measureChosen(ctx, req.IDs); err != nil {
 		return domain.Job{}, store.ToError(err)
 	}
 	if req.DryRun {
@@ -203,9 +203,41 @@ func (r *redrive) measure(ctx context.Context) error {
 	return err
 }
 
+// measureChosen is measure for a request that may select its dead letters by their IDs. It replaces those with their sequences.
+func (r *redrive) measureChosen(ctx context.Context, ids []domain.MessageID) error {
+	if err := r.measure(ctx); err != nil || len(ids) == 0 {
+		return err
+	}
+	wanted := make(map[domain.MessageID]bool)
+	for _, id := range ids {
+		wanted[id] = true
+	}
+	for r.Through < r.End {
+		batch, progress, err := r.scan(ctx)
+		if err != nil {
+			return err
+		}
+		if len(batch) == 0 {
+			break
+		}
+		for _, f := range batch {
+			if f.Seq <= r.End && !progress.Settled(f.Seq) && schema.HasAnyID(f, wanted) {
+				r.Request.Sequences = append(r.Request.Sequences, f.Seq)
+			}
+		}
+		r.Through = batch[len(batch)-1].Seq
+	}
+	r.Through, r.End, r.Total = 0, 0, 0
+	if len(r.Request.Sequences) == 0 {
+		return nil
+	}
+	return r.measure(ctx)
+}
+
 // count performs a dry run, for at most dryRunFor.
 func (r *redrive) count(ctx context.Context) error {
-	if len(r.Request.Sequences) == 0 && r.Request.Search.Empty() && r.Request.Holder == nil {
+	takesAll := len(r.Request.Sequences) == 0 && len(r.Request.IDs) == 0 && r.Request.Search.Empty()
+	if takesAll && r.Request.Holder == nil {
 		_, leased, err := r.s.coordinators.Left(ctx, r.q, r.ref, domain.Dead)
 		r.Skipped = leased
 		r.Moved = r.Total - r.Skipped
@@ -306,6 +338,9 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 			return false, nil
 		}
 	}
+	if r.Request.Search.QueueSequences {
+		m.Sequence = m.QueueSequence(r.namedQueue())
+	}
 	if ok {
 		ok, err = r.s.reader.Matches(ctx, r.wanted, m, &r.FilterErrors)
 	}
@@ -323,6 +358,14 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 		r.recordFailed(fmt.Sprintf("message %s %s", m.ID, to.problem))
 	}
 	return to.problem == "", err
+}
+
+// namedQueue returns the queue that the request has named, or "" if that is a source of the queue that has the dead letters.
+func (r *redrive) namedQueue() domain.QueueID {
+	if h := r.Request.Holder; h != nil && h.From != "" {
+		return ""
+	}
+	return r.ref.Queue
 }
 
 func (r *redrive) recordFailed(problem string) {

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
@@ -29,6 +31,9 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
 	r.ref = domain.GroupRef{QueueRef: domain.QueueRef{Project: r.s.store.ID, Queue: r.Queue}, Group: cmp.Or(r.Group, r.Backlog)}
+	if err := r.countRemoved(ctx); err != nil {
+		return 0, err
+	}
 	if r.Request.Queued && r.Request.Holder == nil {
 		return r.moveQueued(ctx)
 	}
@@ -54,6 +59,10 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 			r.Moved += int64(len(r.unremoved)) // of the destinations that did not fail
 		}
 		moved = len(r.unremoved)
+		if failed := r.recordRemoving(ctx, before, r.unremoved); failed != nil {
+			release(true, nil, redriven)
+			return moved, cmp.Or(err, failed)
+		}
 	}
 	done, failed := r.remove(ctx, r.unremoved, true)
 	if failed == nil {
@@ -62,6 +71,57 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	err = cmp.Or(err, failed)
 	release(started && err != nil, done, redriven)
 	return moved, err
+}
+
+// recordRemoving saves the progress before a batch, with those of its dead letters that are stored at their destination. A node that
+// takes over repeats the batch, but cannot find the dead letters that have been removed.
+func (r *redrive) recordRemoving(ctx context.Context, before schema.Job, stored []uint64) error {
+	if len(stored) == 0 {
+		return nil
+	}
+	reached := r.Job
+	r.Job = before
+	r.Removing = slices.Sorted(slices.Values(stored))
+	err := r.save(ctx)
+	if r.State == domain.JobCancelled {
+		reached.State = r.State
+	}
+	r.Job = reached
+	return err
+}
+
+// countRemoved counts the dead letters that the job's previous node has moved and removed after it last saved its counts.
+func (r *redrive) countRemoved(ctx context.Context) error {
+	uncounted := slices.DeleteFunc(slices.Clone(r.Removing), func(seq uint64) bool { return seq <= r.Through })
+	if len(uncounted) > 0 {
+		removed, err := r.findRemoved(ctx, uncounted[0])
+		if err != nil {
+			return err
+		}
+		for _, seq := range uncounted {
+			if removed(seq) {
+				r.Moved++
+			}
+		}
+	}
+	r.Removing = nil
+	return nil
+}
+
+// findRemoved returns a function that reports whether a dead letter is gone. It covers the batch that begins at a sequence.
+func (r *redrive) findRemoved(ctx context.Context, first uint64) (func(seq uint64) bool, error) {
+	if !r.Request.Queued {
+		left, err := r.s.store.Account.ScanToEnd(ctx, schema.DeadStream, schema.DeadFilter(r.ref), first, redriveBatch, browse.BatchBytes)
+		return func(seq uint64) bool {
+			return !slices.ContainsFunc(left, func(f jsclient.Message) bool { return f.Seq == seq })
+		}, err
+	}
+	q, err := r.s.store.ActiveQueue(ctx, r.ref.QueueRef)
+	if err != nil {
+		return nil, err
+	}
+	progress, err := r.s.coordinators.ProgressFrom(ctx, q, r.ref, domain.Live, first)
+	return progress.Settled, err
 }
 
 // remove removes dead letters that were moved, or are purged. It returns those that the end of the pause must settle.

@@ -128,6 +128,7 @@ func TestClientCommands(t *testing.T) {
 			test(t, name)
 		})
 	}
+	run("letters", testDeadLetterCommands)
 	for name, test := range map[string]func(*testing.T, string){
 		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
 		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,

@@ -57,12 +57,13 @@ func testSQSTriage(t *testing.T, _ string) {
 	succeeds(t, "broken", "message list dlq.fifo --dead")
 	succeeds(t, "queue_name: jobs.fifo", "message show dlq.fifo 1")
 	succeeds(t, "0 messages", "queue purge dlq.fifo --dead --filter", "body == 'fine'")
-	succeeds(t, "omit the group", "message redrive dlq.fifo sqs")
+	succeeds(t, "1 of 1 would be moved", "message redrive dlq.fifo sqs --dry-run")
 	succeeds(t, "1 of 1 moved", "queue redrive dlq.fifo")
 	succeeds(t, "poison", "message consume --ack --wait 60s --max 2 jobs.fifo sqs")
 	eventuallyMatches(t, `\nsqs +\S+ +\S+ +- +0 .* 3 +-\n`, "group", "list", "jobs.fifo") // one was dead-lettered, and two were acknowledged
 
 	succeeds(t, "1 sent", "message send dlq.fifo sourceless --group-key a")
-	succeeds(t, "1 of 1 moved", "message redrive dlq.fifo --to jobs.fifo")
+	succeeds(t, "pass --all", "message redrive dlq.fifo --to jobs.fifo")
+	succeeds(t, "1 of 1 moved", "message redrive dlq.fifo --all --to jobs.fifo")
 	succeeds(t, "sourceless", "message consume --ack --wait 60s --max 1 jobs.fifo sqs")
 }

@@ -173,20 +173,22 @@ func (a twoAPIs) testSharedDeadQueue() {
 	}
 	a.send("dlq", "stray")
 	a.awaitCauses(payments, "?group_id="+group, "4 card <n> declined, 2 timeout")
-	a.awaitCauses(dead, "", "5 timeout, 4 card <n> declined, 1 unknown")
+	a.awaitCauses(dead, "", "5 timeout, 4 card <n> declined")
 	a.awaitLetters(payments, "&order=newest&cause=timeout", "p5 p2")
 
 	a.equal("dry run", a.purged(payments, `,"cause":"timeout","dry_run":true`), int64(2))
 	a.equal("purged by cause", a.purged(payments, `,"cause":"timeout"`), int64(2))
 	a.equal("purged by filter", a.purged(dead, `,"filter":"body == 'p0'"`), int64(1))
 	a.equal("purged by sequence", a.purged(dead, `,"sequences":[1,2]`), int64(1))
-	a.awaitLetters(dead, "", "p1 m1 m2 p3 p4 stray")
+	a.awaitLetters(dead, "", "p1 m1 m2 p3 p4")
 	a.equal("redrive of one source", a.redrive(mail, `{"target":"group","group_id":"`+mailGroup+`"}`), "done: 2 of 2, 0 skipped, 0 failed")
-	a.equal("dry run", a.redrive(dead, `{"target":"queue","dry_run":true}`), "done: 3 of 4, 0 skipped, 1 failed")
-	a.equal("redrive of all", a.redrive(dead, `{"target":"queue"}`), "failed: 3 of 4, 0 skipped, 1 failed")
+	a.equal("dry run", a.redrive(dead, `{"target":"queue","dry_run":true}`), "done: 3 of 3, 0 skipped, 0 failed")
+	a.equal("redrive of all", a.redrive(dead, `{"target":"queue"}`), "done: 3 of 3, 0 skipped, 0 failed")
 	a.awaitVisible("mail", 2)
 	a.awaitVisible("payments", 3)
-	a.equal("redrive to another queue", a.redrive(dead, `{"target":"other","queue_id":"`+path.Base(mail)+`"}`), "done: 1 of 1, 0 skipped, 0 failed")
+	a.equal("redrive to another queue", a.redrive(dead, `{"target":"other","queue_id":"`+path.Base(mail)+`"}`), "done: 0 of 0, 0 skipped, 0 failed")
+	a.equal("purged without having failed", a.purged(dead, ""), int64(0))
+	a.rest.Must(202, "POST", dead+"/redrive-to-source", `{"queue_id":"`+path.Base(mail)+`"}`, nil)
 	a.awaitVisible("mail", 3)
 	a.awaitVisible("dlq", 0)
 	a.rest.Must(400, "POST", mail+"/redrive", `{"target":"group"}`, nil)
@@ -331,6 +333,13 @@ func (a twoAPIs) testDeadQueuePermissions() {
 	}
 	holder.rest.Must(403, "POST", dead+"/redrive", `{"target":"group"}`, nil)
 	holder.rest.Must(403, "POST", dead+"/redrive", `{"target":"other","queue_id":"`+path.Base(other)+`"}`, nil)
+
+	const stored = `{"message":[{"handler":"%s:1"}]}`
+	ack := queue + "/groups/" + group + "/deadletters/ack"
+	source.rest.Must(400, "POST", ack, fmt.Sprintf(stored, path.Base(dead)), nil)
+	a.rest.Must(400, "POST", ack, fmt.Sprintf(stored, path.Base(other)), nil)
+	forged := `{"messages":[{"body":"x","source_id":"1","dead_letter_source":"jobs"}]}`
+	a.restWith("dlq produce", "jobs inspect").rest.Must(403, "POST", dead+"/messages", forged, nil)
 
 	blind := a.restWith("jobs inspect manage", "dlq manage")
 	blind.rest.Must(403, "POST", queue+"/redrive", `{"target":"group","text":"m","dry_run":true,"group_id":"`+group+`"}`, nil)

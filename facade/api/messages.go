@@ -212,12 +212,14 @@ type FilterResult struct {
 }
 
 type Purge struct {
-	Source    string           `json:"source"` // queue, backlog, dead_letters or delayed
-	Group     string           `json:"group_id,omitzero"`
-	Sequences []uint64         `json:"sequences,omitzero"`
-	Cause     Nullable[string] `json:"cause,omitzero"`  // null is rejected
-	Filter    Nullable[string] `json:"filter,omitzero"` // so is null here
-	DryRun    bool             `json:"dry_run,omitzero"`
+	Source    string             `json:"source"` // queue, backlog, dead_letters or delayed
+	Group     string             `json:"group_id,omitzero"`
+	Sequences []uint64           `json:"sequences,omitzero"`
+	IDs       Nullable[[]string] `json:"message_ids,omitzero"`
+	Numbering string             `json:"numbering,omitzero"`
+	Cause     Nullable[string]   `json:"cause,omitzero"`  // null is rejected
+	Filter    Nullable[string]   `json:"filter,omitzero"` // so is null here
+	DryRun    bool               `json:"dry_run,omitzero"`
 }
 
 type Purged struct {
@@ -252,6 +254,8 @@ type Redrive struct {
 	Target      string             `json:"target"`            // group, queue or other
 	Other       *string            `json:"queue_id,omitzero"` // for the target other
 	Sequences   Nullable[[]uint64] `json:"sequences,omitzero"`
+	IDs         Nullable[[]string] `json:"message_ids,omitzero"`
+	Numbering   string             `json:"numbering,omitzero"`
 	MessageTags []string           `json:"labels,omitempty"`
 	Attributes  []Attribute        `json:"attributes,omitzero"`
 	Text        string             `json:"text,omitzero"`

@@ -157,7 +157,8 @@ type Peek struct {
 	Limit        int
 	Cursor       string
 	Search       Search
-	LastSequence bool // requests Page.LastSequence
+	Numbering    string // api.NumberingOfStore or api.NumberingOfQueue
+	LastSequence bool   // requests Page.LastSequence
 }
 
 // Peek returns messages without consuming them.
@@ -165,7 +166,7 @@ func (c *Client) Peek(ctx context.Context, queue string, p Peek) (api.Page, erro
 	q := url.Values{"label": p.Search.MessageTags}
 	for name, value := range map[string]string{
 		"source": p.Source, "group_id": p.Group, "cursor": p.Cursor, "text": p.Search.Text, "filter": p.Search.Filter,
-		"group_key": p.Search.GroupKey, "cause": p.Search.Cause,
+		"group_key": p.Search.GroupKey, "cause": p.Search.Cause, "numbering": p.Numbering,
 	} {
 		if value != "" {
 			q.Set(name, value)

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -22,6 +23,9 @@ func (a *Adapter) acknowledge(c *middleware.Call, kind domain.Kind) error {
 	entries, independent, err := parseAcks(c.Body)
 	if err != nil {
 		return err
+	}
+	if kind == domain.Dead && slices.ContainsFunc(entries, isStoredLetter) {
+		return a.acknowledgeStored(c, entries, independent)
 	}
 	if independent {
 		return a.acknowledgeEach(c, kind, entries)
@@ -53,6 +57,35 @@ func (a *Adapter) acknowledgeEach(c *middleware.Call, kind domain.Kind, entries 
 			row, message := apierror.Lookup(err)
 			response.Results[i] = api.AckOutcome{Status: "fail", Code: row.Text(), Message: message}
 		}
+	}
+	return c.JSON(http.StatusOK, response)
+}
+
+func isStoredLetter(entry domain.Ack) bool {
+	_, ok := api.ParseStoredLetter(string(entry.Handle))
+	return ok
+}
+
+// acknowledgeStored settles dead letters in one dead-letter queue, which their consumer has peeked at instead of receiving them.
+func (a *Adapter) acknowledgeStored(c *middleware.Call, entries []domain.Ack, independent bool) error {
+	first, _ := api.ParseStoredLetter(string(entries[0].Handle))
+	sequences := make([]uint64, len(entries))
+	for i, entry := range entries {
+		letter, ok := api.ParseStoredLetter(string(entry.Handle))
+		if !ok || letter.Queue != first.Queue {
+			return errcode.Errorf(errcode.HandleInvalid, "a request that names messages of a dead-letter queue cannot have other handlers")
+		}
+		if !entry.Success {
+			return errcode.Errorf(errcode.BadAckStatus, `a message of a dead-letter queue is not in flight, so its status must be "success"`)
+		}
+		sequences[i] = letter.Sequence
+	}
+	if err := a.svc.AcknowledgeStored(c, domain.QueueID(first.Queue), sequences); err != nil {
+		return err
+	}
+	response := api.AckResult{Success: len(entries)}
+	if independent {
+		response.Results = slices.Repeat([]api.AckOutcome{{Status: "success"}}, len(entries))
 	}
 	return c.JSON(http.StatusOK, response)
 }

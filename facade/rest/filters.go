@@ -21,6 +21,9 @@ func (a *Adapter) testFilter(c *middleware.Call, req api.FilterTest) error {
 		if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "a filter test on a stored message"); err != nil {
 			return err
 		}
+		if err := a.svc.CheckStoredContents(c, test.Sequence, test.ID); err != nil {
+			return err
+		}
 		c.Info.Inspects = true
 	}
 	v, err := a.Broker.TestFilter(c.Context(), c.Queue, test)

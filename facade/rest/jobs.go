@@ -72,6 +72,11 @@ func parsePurge(body []byte) (domain.Purge, error) {
 	req, err := decode.Body[api.Purge](body)
 	group, badGroup := optionalGroup(req.Group)
 	sequences, badSequences := parseSequences(req.Sequences != nil, req.Sequences)
-	p := domain.Purge{Source: domain.Source(req.Source), Group: group, DryRun: req.DryRun, Sequences: sequences, Cause: req.Cause.OrZero(), Filter: req.Filter.OrZero()}
-	return p, cmp.Or(err, badGroup, badSequences, checkSelector("cause", req.Cause), checkSelector("filter", req.Filter), p.Validate())
+	ids, badIDs := parseMessageIDs(req.IDs)
+	queueSequences, badNumbering := parseNumbering(req.Numbering)
+	p := domain.Purge{
+		Source: domain.Source(req.Source), Group: group, DryRun: req.DryRun, Sequences: sequences, IDs: ids,
+		Cause: req.Cause.OrZero(), Filter: req.Filter.OrZero(), QueueSequences: queueSequences,
+	}
+	return p, cmp.Or(err, badGroup, badSequences, badIDs, badNumbering, checkSelector("cause", req.Cause), checkSelector("filter", req.Filter), p.Validate())
 }

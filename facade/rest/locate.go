@@ -7,6 +7,7 @@ import (
 	"dms/facade/api"
 	"dms/facade/apierror"
 	"dms/facade/middleware"
+	"dms/facade/service"
 	"dms/facade/service/snstopic"
 	"dms/mapping/domain"
 	"dms/monitor/sample"
@@ -83,6 +84,9 @@ func (a *Adapter) locateMessage(c *middleware.Call) error {
 	found, err := a.Broker.Locate(c.Context(), c.Queue, req)
 	if err != nil {
 		return err
+	}
+	if service.CheckContents(c, found.Groups) != nil {
+		found.Message = nil
 	}
 	item := api.Location{Status: string(found.Presence), Sequence: found.Sequence, Groups: groupHistories(c, found.Groups), Scanned: found.Scanned, Next: found.Next}
 	if found.Message != nil {

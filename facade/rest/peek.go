@@ -8,6 +8,7 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/middleware"
+	"dms/facade/service"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
@@ -16,8 +17,12 @@ import (
 func (a *Adapter) peekMessages(c *middleware.Call) error {
 	withLast := c.Query.Flag("include_last_sequence", false)
 	p, err := parsePeek(c)
-	if err == nil && p.Source == domain.InDead {
+	switch {
+	case err != nil:
+	case p.Source == domain.InDead:
 		p.Holders, err = a.svc.Holders(c, p.Group)
+	case p.Source == domain.InQueue:
+		p.OmitSettled, err = a.svc.HidesConsumed(c)
 	}
 	if err != nil {
 		return err
@@ -52,6 +57,7 @@ func parsePeek(c *middleware.Call) (domain.Peek, error) {
 		FromTime: q.Time("from_time"), Cursor: q.Single("cursor"),
 		Search: domain.Search{Text: q.Single("text"), Filter: q.Single("filter"), MessageTags: queryMessageTags(q, "tag", "label")},
 	}
+	p.Search.QueueSequences = q.Choice("numbering", api.NumberingOfStore, api.NumberingOfQueue) == api.NumberingOfQueue
 	p.Group = queryGroup(c, "group_id")
 	if from := q.Single("from_sequence"); from != "" {
 		var err error
@@ -102,6 +108,9 @@ func (a *Adapter) showMessage(c *middleware.Call) error {
 	}
 	h, err := a.Broker.Message(c.Context(), c.Queue, seq)
 	if err != nil {
+		return err
+	}
+	if err := service.CheckContents(c, h.Groups); err != nil {
 		return err
 	}
 	groups := groupHistories(c, h.Groups)

@@ -53,7 +53,7 @@ func parseRedrive(c *middleware.Call) (group domain.GroupID, r domain.Redrive, _
 		return "", r, invalidf("attributes must have at most %d elements", domain.MaxSearchAttributes)
 	}
 	r = domain.Redrive{Target: domain.Target(req.Target), Search: domain.Search{Text: req.Text, Filter: req.Filter}, Rate: req.Rate, Stop: req.Stop, DryRun: req.DryRun}
-	var errs [5]error
+	var errs [7]error
 	group, errs[0] = optionalGroup(req.Group)
 	r.Other, errs[1] = optional(req.Other, c.ParseQueueID)
 	r.Sequences, errs[2] = parseSequences(req.Sequences.Given, req.Sequences.OrZero())
@@ -61,6 +61,8 @@ func parseRedrive(c *middleware.Call) (group domain.GroupID, r domain.Redrive, _
 	r.Search.Attributes, errs[4] = decode.Each("attributes", req.Attributes, func(a api.Attribute) (domain.Attribute, error) {
 		return domain.Attribute(a), domain.Attribute(a).Validate()
 	})
+	r.IDs, errs[5] = parseMessageIDs(req.IDs)
+	r.Search.QueueSequences, errs[6] = parseNumbering(req.Numbering)
 	if err := cmp.Or(cmp.Or(errs[:]...), checkSelector("group_key", req.GroupKey), checkSelector("cause", req.Cause), checkRate(req.Rate, domain.MaxRate)); err != nil {
 		return "", r, err
 	}
@@ -89,6 +91,23 @@ func parseSequences(given bool, all []uint64) ([]uint64, error) {
 		return nil, invalidf("sequences must have 1 to %d elements; leave it out for all dead letters", domain.MaxChosen)
 	}
 	return decode.Each("sequences", all, checkSequence)
+}
+
+// parseMessageIDs is parseSequences for the IDs of dead letters.
+func parseMessageIDs(ids api.Nullable[[]string]) ([]domain.MessageID, error) {
+	all := ids.OrZero()
+	if ids.Given && (len(all) == 0 || len(all) > domain.MaxChosen) {
+		return nil, invalidf("message_ids must have 1 to %d elements; leave it out for all dead letters", domain.MaxChosen)
+	}
+	return decode.Each("message_ids", all, parseMessageID)
+}
+
+// parseNumbering returns domain.Search.QueueSequences.
+func parseNumbering(numbering string) (bool, error) {
+	if numbering != "" && numbering != api.NumberingOfStore && numbering != api.NumberingOfQueue {
+		return false, invalidf("numbering must be %q or %q", api.NumberingOfStore, api.NumberingOfQueue)
+	}
+	return numbering == api.NumberingOfQueue, nil
 }
 
 func (a *Adapter) checkRedrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) error {

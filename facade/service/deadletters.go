@@ -12,8 +12,8 @@ import (
 )
 
 // The dead letters of a group are those that it stores, and its own in its dead-letter queue. Those of a queue are those of its groups
-// and, if it is a dead-letter queue, its messages. A sequence means a dead letter that the named group stores or, without a group, a
-// message of the dead-letter queue.
+// and, if it is a dead-letter queue, its messages that have failed elsewhere. A sequence means a dead letter that the named group
+// stores or, without a group, a message of the dead-letter queue.
 
 // deadLetterQueues returns those of a group of the call's queue, or of the whole queue, on which the caller may perform the call's action.
 func (s *Service) deadLetterQueues(c *middleware.Call, group domain.GroupID) ([]domain.DeadLetterQueue, error) {
@@ -73,7 +73,27 @@ func (s *Service) purgeParts(c *middleware.Call, p domain.Purge) ([]domain.Purge
 
 const selectingInQueue = "selecting the messages of a dead-letter queue by their contents"
 
-// Redrive redrives the dead letters of a group of the call's queue or, without a group, the messages of that dead-letter queue. It
+// AcknowledgeStored removes dead letters of the call's group from its dead-letter queue. It fails unless it has removed all of them.
+func (s *Service) AcknowledgeStored(c *middleware.Call, holder domain.QueueID, sequences []uint64) error {
+	all, err := s.deadLetterQueues(c, c.Group.Group)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == holder })
+	if i < 0 {
+		return errcode.Errorf(errcode.HandleOfOther, "the handler does not name a dead-letter queue of this consumer group")
+	}
+	if err := c.Enforce(holder, policy.Receive, policy.Settle); err != nil {
+		return err
+	}
+	n, err := s.Broker.Purge(c.Context(), c.Queue, domain.Purge{Source: domain.InDead, Holder: &all[i].Holder, Sequences: sequences, Acknowledge: true})
+	if err == nil && n < int64(len(sequences)) {
+		return errcode.Errorf(errcode.HandleInvalid, "%d of %d dead letters were acknowledged; the others are gone, in flight, or behind one in flight", n, len(sequences))
+	}
+	return err
+}
+
+// Redrive redrives the dead letters of a group of the call's queue or, without a group, those in that dead-letter queue. It
 // returns one job, or two if both the group and its dead-letter queue have dead letters.
 func (s *Service) Redrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) (jobs []domain.Job, err error) {
 	var all []domain.DeadLetterQueue

@@ -11,7 +11,8 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// The dead letters in a dead-letter queue are the backlog of its schema.Record.HolderGroup, or all its messages while it has no group.
+// The dead letters in a dead-letter queue are the failed messages in the backlog of its schema.Record.HolderGroup, or among all its
+// messages while it has no group.
 
 // holding is the part of a view that only the view of a dead-letter queue has.
 type holding struct {

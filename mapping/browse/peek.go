@@ -2,6 +2,7 @@ package browse
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,18 +27,19 @@ const (
 )
 
 type view struct {
-	s        *Reader
-	q        *store.Queue
-	stream   string
-	filter   string
-	low      uint64               // the first sequence of the range
-	high     uint64               // the last sequence of the range; less than low if the range is empty
-	last     uint64               // the stream's last sequence when the view was taken
-	contents coordinator.Contents // which messages users can see; set only when viewing the queue's own stream
-	describe func(jsclient.Message) (domain.Peeked, bool)
-	cursors  map[domain.GroupID]*coordinator.Progress // each group's cached progress through its dead letters
-	held     *holding                                 // nil unless it views the dead letters in a dead-letter queue
-	part     uint64                                   // the bits that identify the view in a cursor
+	s         *Reader
+	q         *store.Queue
+	stream    string
+	filter    string
+	low       uint64               // the first sequence of the range
+	high      uint64               // the last sequence of the range; less than low if the range is empty
+	last      uint64               // the stream's last sequence when the view was taken
+	contents  coordinator.Contents // which messages users can see; set only when viewing the queue's own stream
+	describe  func(jsclient.Message) (domain.Peeked, bool)
+	cursors   map[domain.GroupID]*coordinator.Progress // each group's cached progress through its dead letters
+	held      *holding                                 // nil unless it views the dead letters in a dead-letter queue
+	settledBy []coordinator.Progress                   // of every group, if the view omits the messages that all of them have settled
+	part      uint64                                   // the bits that identify the view in a cursor
 }
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
@@ -111,6 +113,8 @@ func (v *view) settled(ctx context.Context, m domain.Peeked) (bool, error) {
 	switch {
 	case v.held != nil:
 		return v.leftHolder(ctx, m.Sequence)
+	case len(v.settledBy) > 0:
+		return v.settledByAll(m.Sequence), nil
 	case v.stream != schema.DeadStream || m.Dead == nil:
 		return false, nil
 	}
@@ -118,12 +122,45 @@ func (v *view) settled(ctx context.Context, m domain.Peeked) (bool, error) {
 	return err == nil && c.Settled(m.Sequence), err
 }
 
-// includes reports whether a message belongs in the result: it matches the search, and is not a settled dead letter.
-func (v *view) includes(ctx context.Context, m domain.Peeked, wanted *filter.Filter, failures *domain.SearchFailures) (bool, error) {
+// omitSettled makes a view of the queue omit the messages that every group has settled.
+func (v *view) omitSettled(ctx context.Context) error {
+	r, err := v.s.Store.FreshRecord(ctx, v.q)
+	if err != nil {
+		return err
+	}
+	for _, g := range r.Groups {
+		p, err := v.s.Coordinators.ProgressOf(ctx, v.q, domain.GroupRef{QueueRef: v.q.Ref, Group: g.ID}, domain.Live)
+		if err != nil {
+			return err
+		}
+		v.settledBy = append(v.settledBy, p)
+	}
+	return nil
+}
+
+// settledByAll also counts a message as settled if a group's truncated progress leaves that open.
+func (v *view) settledByAll(seq uint64) bool {
+	pending := func(p coordinator.Progress) bool { return !p.Settled(seq) && (p.Covers(seq) || seq > p.Read) }
+	return len(v.settledBy) > 0 && !slices.ContainsFunc(v.settledBy, pending)
+}
+
+// includes reports whether a message belongs in the result of p on the named queue: it matches the search, and is not settled.
+func (v *view) includes(ctx context.Context, named domain.QueueID, p domain.Peek, m domain.Peeked, wanted *filter.Filter, failures *domain.SearchFailures) (bool, error) {
 	if settled, err := v.settled(ctx, m); settled || err != nil {
 		return false, err
 	}
+	if p.Search.QueueSequences {
+		m.Sequence = m.QueueSequence(named)
+	}
+	if startsAtQueueSequence(p) && !inPeekRange(p, m.Sequence, m.Sent) {
+		return false, nil
+	}
 	return v.s.Matches(ctx, wanted, m, failures)
+}
+
+// startsAtQueueSequence reports whether the start of a peek is not a sequence of the stream that it reads.
+func startsAtQueueSequence(p domain.Peek) bool {
+	return p.FromSequence > 0 && p.Search.QueueSequences && (p.Source == domain.InDead || p.Source == domain.InDelay)
 }
 
 // narrow restricts a view of the queue to one group's backlog or, if source is domain.InFlight, to its in-flight messages.
@@ -192,7 +229,7 @@ func (v *view) begin(ctx context.Context, p domain.Peek) error {
 			from-- // cannot underflow, because sequences start at 1
 		}
 		v.limit(p.Newest, from)
-	} else if from > 0 {
+	} else if from > 0 && !startsAtQueueSequence(p) {
 		v.limit(p.Newest, from)
 	}
 	return nil
@@ -207,11 +244,12 @@ func (v *view) limit(newest bool, place uint64) {
 }
 
 // page scans messages in the requested order until the page is full, the view ends, or a cost limit is reached.
-func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
+func (v *view) page(ctx context.Context, named domain.QueueID, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	response := 0
+	takesAll := p.Search.Empty() && v.held == nil && len(v.settledBy) == 0 && !startsAtQueueSequence(p)
 	for !w.over() {
-		batch, err := w.next(ctx, p.Newest, p.Limit-len(page.Messages), p.Search.Empty() && v.held == nil)
+		batch, err := w.next(ctx, p.Newest, p.Limit-len(page.Messages), takesAll)
 		if err != nil {
 			return domain.Page{}, err
 		}
@@ -222,7 +260,7 @@ func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (
 			}
 			m, ok := v.describe(f)
 			if ok {
-				ok, err = v.includes(ctx, m, wanted, &page.FilterErrors)
+				ok, err = v.includes(ctx, named, p, m, wanted, &page.FilterErrors)
 			}
 			if err != nil {
 				return domain.Page{}, err
@@ -230,6 +268,9 @@ func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (
 			w.advance(f, p.Newest)
 			if !ok {
 				continue
+			}
+			if v.held != nil && v.held.progress.View(m.Sequence).Until > 0 {
+				m.State = domain.Leased
 			}
 			page.Messages = append(page.Messages, m)
 			if response += len(m.Payload); len(page.Messages) == p.Limit || response > peekResponseBytes {

@@ -3,6 +3,7 @@ package browse
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -14,8 +15,8 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// A source can have parts in different streams. A group's backlog is its redriven messages, then the queue's. Dead letters are those
-// that the groups store, then those in each dead-letter queue.
+// A source can have parts in different streams. A queue or a backlog is its redriven messages, then the queue's own. Dead letters
+// are those that the groups store, then those in each dead-letter queue.
 
 // The high bits of a cursor's sequence identify its part.
 const (
@@ -23,13 +24,18 @@ const (
 	redrivenCursor = uint64(1) << 63
 )
 
-// Peek returns one page of a source, including the redriven messages of a group's backlog. wanted is the compiled p.Search.
+// Peek returns one page of a source, including the redriven messages of a queue or a backlog. wanted is the compiled p.Search.
 func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	v, err := s.view(ctx, q, p.Source, p.Group)
 	if err != nil {
 		return domain.Page{}, err
 	}
 	page.Last = v.last
+	if p.OmitSettled {
+		if err := v.omitSettled(ctx); err != nil {
+			return domain.Page{}, err
+		}
+	}
 	parts, err := s.remainingParts(ctx, v, p)
 	if err != nil {
 		return domain.Page{}, err
@@ -38,7 +44,7 @@ func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted
 	for _, part := range parts {
 		rest := p
 		if rest.Limit -= len(page.Messages); rest.Limit > 0 && size < peekResponseBytes/2 {
-			more, err := part.page(ctx, rest, wanted)
+			more, err := part.page(ctx, q.Ref.Queue, rest, wanted)
 			if err != nil {
 				return domain.Page{}, err
 			}
@@ -63,7 +69,7 @@ func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted
 
 // remainingParts returns the views left from the cursor on, in scan order. They cover v, redriven messages and dead-letter queues.
 func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]*view, error) {
-	redriven, err := s.redrivenView(ctx, v.q, p)
+	redriven, err := s.redrivenPart(ctx, v, p)
 	if err != nil {
 		return nil, err
 	}
@@ -95,35 +101,107 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]
 	return parts[i:], nil
 }
 
-// redrivenView returns p.Group's unconsumed redriven messages. It is empty unless p requests a group's backlog or in-flight messages.
-func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, p domain.Peek) (*view, error) {
-	v := &view{s: s, q: q, stream: schema.DeadStream, low: 1, part: redrivenCursor}
-	if !p.Source.NeedsGroup() {
-		return v, nil
+// redrivenPart returns the redriven messages that belong to the source of p. own views the rest of that source.
+func (s *Reader) redrivenPart(ctx context.Context, own *view, p domain.Peek) (*view, error) {
+	switch {
+	case p.Source.NeedsGroup():
+		return s.redrivenBacklog(ctx, own.q, p)
+	case p.Source == domain.InQueue:
+		return s.redrivenOfQueue(ctx, *own, p)
 	}
-	if g, err := s.Store.Group(ctx, v.q, p.Group); err != nil || !g.Redriven {
-		return v, err
+	v, _, err := s.redrivenView(ctx, own.q, nil)
+	return v, err
+}
+
+// redrivenView returns the range of the unsettled redriven messages of some groups, and their progress. The caller sets describe.
+func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, groups []schema.Group) (*view, map[domain.GroupID]progress, error) {
+	v := &view{s: s, q: q, stream: schema.DeadStream, filter: schema.RedrivenQueueFilter(q.Ref.Queue), low: 1, part: redrivenCursor}
+	byGroup := make(map[domain.GroupID]progress)
+	floor := uint64(math.MaxUint64)
+	for _, g := range groups {
+		if !g.Redriven {
+			continue
+		}
+		p, err := s.Coordinators.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Redriven)
+		if err != nil {
+			return nil, nil, err
+		}
+		byGroup[g.ID] = progress{Progress: p}
+		floor = min(floor, p.Floor)
 	}
-	ref := domain.GroupRef{QueueRef: v.q.Ref, Group: p.Group}
+	if len(byGroup) == 0 {
+		return v, nil, nil
+	}
 	info, err := s.Store.Account.Info(ctx, v.stream, nil)
 	if jsclient.NoStream(err) {
-		return v, nil
+		return v, nil, nil
 	}
+	v.low, v.high = max(info.State.FirstSeq, floor+1), info.State.LastSeq
+	return v, byGroup, err
+}
+
+// redrivenBacklog returns the redriven messages in the backlog of p.Group, or those in flight.
+func (s *Reader) redrivenBacklog(ctx context.Context, q *store.Queue, p domain.Peek) (*view, error) {
+	g, err := s.Store.Group(ctx, q, p.Group)
 	if err != nil {
 		return nil, err
 	}
-	line, err := s.Coordinators.ProgressOf(ctx, v.q, ref, domain.Redriven)
+	v, byGroup, err := s.redrivenView(ctx, q, []schema.Group{g})
 	if err != nil {
 		return nil, err
 	}
-	v.filter, v.low, v.high = schema.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
+	v.filter = schema.RedrivenFilter(domain.GroupRef{QueueRef: q.Ref, Group: g.ID})
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
-		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(schema.HeaderID)), Sent: schema.OriginOf(f), Payload: f.Payload, MessageTags: schema.TagsOf(f.Payload)}
-		m.Sequence = SourceOfRedriven(f)
-		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
-		return m, m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting) && inPeekRange(p, m.Sequence, m.Sent)
+		m := inRedriven(f)
+		m.State, m.Until = byGroup[g.ID].state(f.Seq, nil)
+		inSource := m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting)
+		return m, inSource && inPeekRange(p, m.Sequence, m.Sent)
 	}
 	return v, nil
+}
+
+// redrivenOfQueue returns the unsettled redriven messages of all groups whose originals are no longer in the view of the queue. It
+// lists a message that was redriven to several groups once in a page.
+func (s *Reader) redrivenOfQueue(ctx context.Context, queue view, p domain.Peek) (*view, error) {
+	r, err := s.Store.FreshRecord(ctx, queue.q)
+	if err != nil {
+		return nil, err
+	}
+	v, byGroup, err := s.redrivenView(ctx, queue.q, r.Groups)
+	if err != nil {
+		return nil, err
+	}
+	type original struct {
+		id  domain.MessageID
+		seq uint64
+	}
+	listed := make(map[original]bool)
+	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
+		m := inRedriven(f)
+		group, exists := byGroup[schema.RedrivenGroup(f.Subject)]
+		key := original{m.ID, m.Sequence}
+		if !exists || group.Settled(f.Seq) || listed[key] || queue.hasOriginal(m) {
+			return m, false
+		}
+		listed[key] = true
+		return m, inPeekRange(p, m.Sequence, m.Sent)
+	}
+	return v, nil
+}
+
+// hasOriginal reports whether a view of the queue lists the message from which m was redriven.
+func (v *view) hasOriginal(m domain.Peeked) bool {
+	seq := m.Sequence
+	retained := seq > v.contents.Removed || v.contents.Copies.Has(seq)
+	ofEarlierQueue := m.Sent.Before(v.q.Created) // a dead-letter queue returns messages by the name of their queue
+	return v.low <= seq && seq <= v.high && retained && !ofEarlierQueue && !v.settledByAll(seq)
+}
+
+func inRedriven(f jsclient.Message) domain.Peeked {
+	return domain.Peeked{
+		Sequence: SourceOfRedriven(f), ID: domain.MessageID(f.Header.Get(schema.HeaderID)), Sent: schema.OriginOf(f),
+		Payload: f.Payload, MessageTags: schema.TagsOf(f.Payload),
+	}
 }
 
 // inPeekRange reports whether a message is at or beyond the request's starting point.
@@ -139,7 +217,7 @@ func inPeekRange(p domain.Peek, seq uint64, sent time.Time) bool {
 
 // FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if it has none.
 func (s *Reader) FindRedriven(ctx context.Context, q *store.Queue, group domain.GroupID, seq uint64) (uint64, error) {
-	v, err := s.redrivenView(ctx, q, domain.Peek{Source: domain.InBacklog, Group: group})
+	v, err := s.redrivenBacklog(ctx, q, domain.Peek{Source: domain.InBacklog, Group: group})
 	if err != nil {
 		return 0, err
 	}

@@ -47,18 +47,23 @@ func (q NewQueue) DeadLettersGoTo(target Queue) bool {
 // Holder is a dead-letter queue, and which of its messages a request means.
 type Holder struct {
 	Queue QueueID `json:"Queue"`
-	// From is the name of the queue or topic whose dead letters are meant. "" means all messages, also those that clients have sent.
+	// From is the name of the queue or topic whose dead letters are meant. "" means those of all sources.
 	From         string  `json:"From,omitempty"`
 	Subscription GroupID `json:"Subscription,omitempty"` // narrows From to one subscription
 	Shared       bool    `json:"Shared,omitempty"`       // instead of From: only the dead letters of other projects' topics
+	// OnlyFailed excludes the messages that were sent to the queue like to any other. An SQS move task takes those too.
+	OnlyFailed bool `json:"OnlyFailed,omitempty"`
 }
 
 // Selects reports whether the request means a message of the dead-letter queue.
 func (h Holder) Selects(l DeadLetter) bool {
-	if h.Shared {
+	switch {
+	case h.Shared:
 		return strings.Contains(l.QueueName, ":"+TopicPrefix)
+	case h.From == "":
+		return l.QueueName != "" || !h.OnlyFailed
 	}
-	return h.From == "" || l.QueueName == h.From && (h.Subscription == "" || l.Group == h.Subscription)
+	return l.QueueName == h.From && (h.Subscription == "" || l.Group == h.Subscription)
 }
 
 // DeadLetterQueue is a Holder with the groups that send its dead letters. The group of an SQS queue has only its queue.

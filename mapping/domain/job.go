@@ -42,10 +42,12 @@ type Redrive struct {
 	Other  QueueID `json:"Other"` // for ToOther
 	// Sequences selects dead letters as a peek has returned them. Without any, Search does.
 	Sequences []uint64 `json:"Sequences"`
-	Search    Search   `json:"Search"`
-	Rate      int      `json:"Rate"`   // messages in a second at most; 0 means no limit
-	Stop      bool     `json:"Stop"`   // at the first message that cannot be moved
-	DryRun    bool     `json:"DryRun"` // only count
+	// IDs selects dead letters instead of Sequences. A job stores their sequences.
+	IDs    []MessageID `json:"-"`
+	Search Search      `json:"Search"`
+	Rate   int         `json:"Rate"`   // messages in a second at most; 0 means no limit
+	Stop   bool        `json:"Stop"`   // at the first message that cannot be moved
+	DryRun bool        `json:"DryRun"` // only count
 	// Queued moves the messages that SQS clients would receive, not a group's dead letters. OtherName is then the name of Other.
 	Queued    bool   `json:"Queued,omitempty"`
 	OtherName string `json:"OtherName,omitempty"`
@@ -72,13 +74,25 @@ func (r Redrive) Validate() error {
 	default:
 		return errcode.Errorf(errcode.BadManageBody, `target must be "group", "queue" or "other"`)
 	}
-	if len(r.Sequences) > MaxChosen {
-		return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", MaxChosen)
+	if err := validateChosen(r.Sequences, r.IDs); err != nil {
+		return err
 	}
 	if r.Rate < 0 || r.Rate > MaxRate {
 		return errcode.Errorf(errcode.BadManageBody, "rate must be 0 to %d messages per second", MaxRate)
 	}
 	return r.Search.Validate()
+}
+
+func validateChosen(sequences []uint64, ids []MessageID) error {
+	switch {
+	case len(sequences) > MaxChosen:
+		return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", MaxChosen)
+	case len(ids) > MaxChosen:
+		return errcode.Errorf(errcode.BadManageBody, "message_ids must have at most %d elements", MaxChosen)
+	case len(sequences) > 0 && len(ids) > 0:
+		return errcode.Errorf(errcode.BadManageBody, "sequences and message_ids cannot be given together")
+	}
+	return nil
 }
 
 type JobState string

@@ -21,7 +21,7 @@ const (
 type Source string
 
 const (
-	InQueue   Source = "queue"        // everything the queue retains
+	InQueue   Source = "queue"        // everything the queue retains, and the messages that were redriven to its groups
 	InBacklog Source = "backlog"      // messages that a group has not settled: waiting and in flight
 	InFlight  Source = "in_flight"    // messages that a group has got and not settled
 	InDead    Source = "dead_letters" // dead letters of a group, or of all groups
@@ -37,6 +37,8 @@ type Search struct {
 	Attributes  []Attribute `json:"Attributes"` // each of them is on the message
 	Text        string      `json:"Text"`       // the body holds it, whatever the case of its letters
 	Filter      string      `json:"Filter"`     // a CEL expression that is true
+	// QueueSequences makes the filter's sequence, and the start of a peek, mean Peeked.QueueSequence instead of Peeked.Sequence.
+	QueueSequences bool `json:"QueueSequences,omitempty"`
 }
 
 // Attribute is a message attribute. A value that is not a JSON string is written as JSON.
@@ -96,6 +98,8 @@ type Peek struct {
 	Cursor       string    `json:"Cursor"` // of an earlier page of the same request; "" begins
 	Search       Search    `json:"Search"`
 	Holders      []Holder  `json:"Holders,omitempty"` // for InDead: their dead letters follow those that the groups store
+	// OmitSettled leaves out the messages of InQueue that every group has settled, although the queue still has them.
+	OmitSettled bool `json:"OmitSettled,omitempty"`
 }
 
 func (p Peek) Validate() error {
@@ -155,6 +159,17 @@ type Peeked struct {
 	Until       time.Time // of a message in flight, when it is offered again, if that is known
 	Due         time.Time // of a delayed message
 	Dead        *DeadLetter
+}
+
+// QueueSequence returns the sequence that the message has or had in the queue that a request names. It is 0 for a delayed message.
+func (m Peeked) QueueSequence(named QueueID) uint64 {
+	switch {
+	case !m.Due.IsZero():
+		return 0
+	case m.Dead == nil, m.Dead.StoredIn == named:
+		return m.Sequence
+	}
+	return m.Dead.Sequence
 }
 
 // DeadLetter is what is known of a dead letter, beside its message. Those of earlier versions lack some fields.

@@ -188,17 +188,29 @@ type Purge struct {
 	DryRun bool    // only say how much it would be
 	// Sequences are the dead letters of the group or the holder that are removed; none means all.
 	Sequences []uint64
-	Cause     string  // if set, only dead letters with this cause; see CauseOf
-	Filter    string  // if set, only dead letters for which this CEL expression is true
-	Holder    *Holder // for InDead: its dead letters are removed, instead of those that the groups store
+	IDs       []MessageID // instead of Sequences
+	Cause     string      // if set, only dead letters with this cause; see CauseOf
+	Filter    string      // if set, only dead letters for which this CEL expression is true
+	Holder    *Holder     // for InDead: its dead letters are removed, instead of those that the groups store
+
+	QueueSequences bool // see Search
+	Acknowledge    bool // with Holder: a consumer has processed the dead letters, so they count as acknowledged instead of skipped
 }
 
 // Search returns the conditions on the dead letters' contents.
-func (p Purge) Search() Search { return Search{Filter: p.Filter}.Where("cause", p.Cause) }
+func (p Purge) Search() Search {
+	return Search{Filter: p.Filter, QueueSequences: p.QueueSequences}.Where("cause", p.Cause)
+}
+
+// Selective reports whether the purge applies to only some dead letters of a place.
+func (p Purge) Selective() bool { return len(p.Sequences) > 0 || len(p.IDs) > 0 || !p.Search().Empty() }
 
 func (p Purge) Validate() error {
-	if (len(p.Sequences) > 0 || !p.Search().Empty()) && p.Source != InDead {
-		return errcode.Errorf(errcode.BadManageBody, `sequences, cause and filter require source "dead_letters"`)
+	if p.Selective() && p.Source != InDead {
+		return errcode.Errorf(errcode.BadManageBody, `sequences, message_ids, cause and filter require source "dead_letters"`)
+	}
+	if err := validateChosen(p.Sequences, p.IDs); err != nil {
+		return err
 	}
 	switch p.Source {
 	case InQueue, InDelay:

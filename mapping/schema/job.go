@@ -25,10 +25,13 @@ type Job struct {
 	Created int64           `json:"created"` // creation time of the job, in Unix milliseconds
 	Updated int64           `json:"updated"`
 
-	// A job with a Holder is stored so that 0.7.0 backs up its destinations, but cannot run it: Backlog replaces Group, and the
-	// target is Queued and ToSources instead of Returns.
+	// In a job with a Holder, Backlog replaces Group, and the request's target is Queued and ToSources instead of Returns.
 	Backlog domain.GroupID `json:"backlog,omitempty"`
 	Returns domain.Target  `json:"returns,omitempty"` // ToGroup or ToQueue
+
+	// Removing lists the dead letters that are stored at their destination, but not counted yet. It is recorded before their removal,
+	// so that a node that takes over can count those that are gone.
+	Removing []uint64 `json:"removing,omitempty"`
 
 	FilterErrors domain.SearchFailures `json:"filter_errors,omitzero"`
 

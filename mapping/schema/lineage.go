@@ -62,6 +62,16 @@ func (l Lineage) Put(h nats.Header) {
 	}
 }
 
+// HasAnyID is HasID for a set of IDs.
+func HasAnyID(m jsclient.Message, ids map[domain.MessageID]bool) bool {
+	for former := range strings.SplitSeq(m.Header.Get(headerFormerIDs), ",") {
+		if ids[domain.MessageID(former)] {
+			return true
+		}
+	}
+	return ids[IDOf(m)]
+}
+
 // HasID reports whether m has or had id, which must be a complete UUID.
 func HasID(m jsclient.Message, id domain.MessageID) bool {
 	return IDOf(m) == id || strings.Contains(m.Header.Get(headerFormerIDs), string(id))

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,10 +45,8 @@ func newConsume() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if c.session = s; c.request.Dead {
-			c.noteDeadLetterQueue(q, g)
-		}
-		if err = c.consume(s.cmd.Context(), q, g.ID); err != nil && c.printed == 0 {
+		c.session = s
+		if err = c.consume(s.cmd.Context(), s.newReceiver(q, g)); err != nil && c.printed == 0 {
 			return err
 		}
 		return errors.Join(err, c.finish())
@@ -58,7 +55,10 @@ func newConsume() *cobra.Command {
 		"dms message consume orders billing --ack --follow --raw")
 	cmd.Long = `Consume messages and print their complete bodies. Messages are redelivered after the
 visibility timeout unless they are acknowledged, with --ack or "dms message ack".
-JSON and YAML output also has the attributes, tags and receipt handle ("handler").`
+JSON and YAML output also has the attributes, tags and receipt handle ("handler").
+
+--dead includes the group's dead letters in its dead-letter queue. Those stay visible
+to other consumers until they are acknowledged.`
 	f := cmd.Flags()
 	f.IntVar(&c.limit, "max", domain.MaxBatch, "maximum number of messages; above 10, poll until none arrive")
 	f.DurationVar(&c.request.Wait, "wait", 3*time.Second, "long-poll timeout, 1s to 60s")
@@ -72,25 +72,13 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 	return cmd
 }
 
-// noteDeadLetterQueue names the dead-letter queue of the group or its queue, because --dead does not reach it.
-func (c *consumer) noteDeadLetterQueue(queue string, g api.Group) {
-	q, _ := c.queue(queue) // consuming reports the error
-	name := deadLetterQueueOf(q)
-	if g.Target != nil {
-		name = cmp.Or(g.Target.DeadLetterQueue, name)
-	}
-	if name != "" {
-		c.cmd.PrintErrf("dms: --dead does not receive from the dead-letter queue %q; consume that queue instead\n", name)
-	}
-}
-
-func (c *consumer) consume(ctx context.Context, queue, group string) error {
+func (c *consumer) consume(ctx context.Context, from *receiver) error {
 	for {
 		if c.request.Max = domain.MaxBulkReceive; !c.follow {
 			c.request.Max = min(domain.MaxBulkReceive, c.limit-c.printed)
 		}
 		c.request.Meta = !c.raw
-		batch, err := c.ConsumeBulk(ctx, queue, group, c.request)
+		batch, err := from.next(ctx, c.request)
 		if err != nil {
 			if c.follow && ctx.Err() != nil {
 				return nil
@@ -104,7 +92,7 @@ func (c *consumer) consume(ctx context.Context, queue, group string) error {
 			c.printed += len(batch)
 		}
 		if len(batch) > 0 && c.ack {
-			if err := c.settle(queue, group, c.request.Dead, acksOf(batch)); err != nil {
+			if err := from.acknowledge(c.request.Dead, batch); err != nil {
 				return fmt.Errorf("printed messages may be redelivered: %w", err)
 			}
 		}
@@ -112,13 +100,6 @@ func (c *consumer) consume(ctx context.Context, queue, group string) error {
 			return nil
 		}
 	}
-}
-
-func acksOf(batch []api.Delivery) (acks []api.Ack) {
-	for _, d := range batch {
-		acks = append(acks, api.Ack{Handler: d.Handler})
-	}
-	return acks
 }
 
 var errRawFormat = Usage("--raw cannot be combined with --output")
@@ -188,6 +169,21 @@ func (c *consumer) finish() (err error) {
 
 // settle applies each acknowledgement, even after an interrupt, and reports those that were rejected.
 func (s *session) settle(queue, group string, dead bool, acks []api.Ack) error {
+	var received, stored []api.Ack // they cannot share a request
+	for _, ack := range acks {
+		if _, ok := api.ParseStoredLetter(ack.Handler); ok {
+			stored = append(stored, ack)
+		} else {
+			received = append(received, ack)
+		}
+	}
+	return errors.Join(s.settleEach(queue, group, dead, received), s.settleEach(queue, group, dead, stored))
+}
+
+func (s *session) settleEach(queue, group string, dead bool, acks []api.Ack) error {
+	if len(acks) == 0 {
+		return nil
+	}
 	result, err := s.Acknowledge(context.WithoutCancel(s.cmd.Context()), queue, group, dead, api.Acks{Entries: acks, Independent: true})
 	for i, o := range result.Results {
 		if o.Status != "success" {

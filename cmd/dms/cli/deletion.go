@@ -61,7 +61,7 @@ func queueLabel(name string) string {
 }
 
 func (s *session) deleteQueue(collection string, q api.Queue) error {
-	d := newDeletion("%s with %s and %s", queueLabel(q.Name), Counted(q.Messages, "stored message"), Counted(q.Groups, "group"))
+	d := newDeletion("%s with %s", queueLabel(q.Name), s.describeContents(q))
 	var links api.Queue
 	d.found("other queues", s.Call(s.cmd.Context(), http.MethodGet, queueDetailsPath(q.ID)+"&include_sources=true", nil, &links))
 	for _, source := range links.DeadSources {

@@ -89,17 +89,20 @@ func newSeek() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Reset group %q of queue %q to position %s", args[1], args[0], args[2]); err != nil {
-			return err
+		if prompts(s.cmd) {
+			effect, err := s.Seek(s.cmd.Context(), q, g.ID, api.Seek{Position: to, DryRun: true})
+			if err != nil {
+				return err
+			}
+			if err := s.confirm("Reset group %q of queue %q to position %s (%s)", args[1], args[0], args[2], describeSeek(effect)); err != nil {
+				return err
+			}
 		}
 		move, err := s.Seek(s.cmd.Context(), q, g.ID, api.Seek{Position: to, DryRun: dryRun})
 		if err != nil {
 			return err
 		}
-		summary := fmt.Sprintf("%d to replay, %d skipped", move.Repeated, move.Skipped)
-		if !move.Exact {
-			summary = "about " + summary
-		}
+		summary := describeSeek(move)
 		if dryRun {
 			summary += " (dry run)"
 		}
@@ -111,6 +114,14 @@ Receipt handles of in-flight messages become invalid.`
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the effect without seeking")
 	Destructive(cmd)
 	return cmd
+}
+
+func describeSeek(move api.SeekResult) string {
+	summary := fmt.Sprintf("%d to replay, %d skipped", move.Repeated, move.Skipped)
+	if !move.Exact {
+		return "about " + summary
+	}
+	return summary
 }
 
 func parsePosition(text string) (api.Position, error) {

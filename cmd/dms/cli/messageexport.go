@@ -75,13 +75,13 @@ The command fails if the group has messages that it could not receive.`
 
 // browse omits messages that are sent meanwhile, or it might never end.
 func (e *messageExport) browse(ctx context.Context, queue string, from source, group string) error {
-	p, began := client.Peek{Newest: true, Limit: 1}, time.Now()
+	p, began := client.Peek{Newest: true, Limit: 1, LastSequence: true}, time.Now()
 	peek := func() (api.Page, error) { return e.Peek(ctx, queue, p) }
 	newest, err := retryTransient(ctx, peek)
 	if err != nil {
 		return err
 	}
-	bounded := len(newest.Messages) > 0 && !from.dead && !from.delayed
+	bounded := newest.LastSequence != nil && !from.dead && !from.delayed
 	p = client.Peek{Source: from.name(), Group: group, Limit: exportPage}
 	for {
 		page, err := retryTransient(ctx, peek)
@@ -89,8 +89,8 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 			return err
 		}
 		for _, m := range page.Messages {
-			// A redriven message keeps its sequence, which can exceed all that the queue still has.
-			if bounded && m.Sequence > newest.Messages[0].Sequence && (group == "" || m.Sent.After(began)) {
+			// A redriven message keeps its sequence, which can be that of an earlier queue with this name.
+			if bounded && m.Sequence > *newest.LastSequence && m.Sent.After(began) {
 				return nil
 			}
 			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), MessageTags: m.MessageTags, GroupKey: m.GroupKey}
@@ -108,18 +108,19 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 }
 
 func (e *messageExport) drain(ctx context.Context, queue string, from source, g api.Group) error {
-	req := client.Consume{Dead: from.dead, Meta: true, AckWait: 2 * time.Minute}
+	req := client.Consume{Dead: from.dead, Max: domain.MaxBulkReceive, Meta: true, AckWait: 2 * time.Minute}
 	if !from.dead { // a poll must repeat the group's filter
 		req.MessageTags, req.AllOf = g.Tags, g.TagType == "and"
 	}
+	r := e.newReceiver(queue, g)
 	for lastPoll := false; ; {
 		// A poll is not retried: a lost batch would stay in flight, and the export would seem complete without it.
-		batch, err := e.ConsumeBulk(ctx, queue, g.ID, req)
+		batch, err := r.next(ctx, req)
 		if err != nil {
 			return err
 		}
 		if len(batch) == 0 {
-			switch left, err := e.unsettled(ctx, queue, g.ID, from.dead); {
+			switch left, err := r.unsettled(ctx, from.dead); {
 			case err != nil || left == 0:
 				return err
 			case lastPoll:
@@ -140,23 +141,10 @@ func (e *messageExport) drain(ctx context.Context, queue string, from source, g 
 		if err := e.commit(); err != nil {
 			return err
 		}
-		if err := e.settle(queue, g.ID, from.dead, acksOf(batch)); err != nil {
+		if err := r.acknowledge(from.dead, batch); err != nil {
 			return fmt.Errorf("exported messages may be redelivered: %w", err)
 		}
 	}
-}
-
-// unsettled counts the messages or dead letters that a group has not acknowledged.
-func (e *messageExport) unsettled(ctx context.Context, queue, group string, dead bool) (int64, error) {
-	groups, err := retryTransient(ctx, func() ([]api.Group, error) { return e.Groups(ctx, queue) })
-	for _, g := range groups {
-		if g.ID == group && dead {
-			return api.Value(g.DeadAvailable), nil
-		} else if g.ID == group {
-			return g.Available, nil
-		}
-	}
-	return 0, err
 }
 
 // flattenJSON is safe for JSON, which has line breaks only between tokens.

@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"dms/facade/api"
@@ -61,12 +61,8 @@ func (o source) list(queue string, messages []api.Peeked) ([]listedMessage, [][]
 		if o.delayed {
 			listed.Sequence, cells = 0, []string{m.ID, cells[1], moment(m.Due), cells[2]}
 		} else if o.dead {
-			dead := cmp.Or(m.Dead, new(api.DeadLetter))
-			listed.Sequence, listed.DeadSequence = dead.Sequence, m.Sequence
-			if dead.StoredIn == queue {
-				listed.Sequence = m.Sequence
-			}
-			cells = append(cells, dead.Reason)
+			listed.Sequence, listed.DeadSequence = m.QueueSequence(queue), m.Sequence
+			cells = append(cells, api.Value(m.Dead).Reason)
 			cells[0] = number(listed.Sequence)
 		}
 		all, table = append(all, listed), append(table, cells)
@@ -120,6 +116,40 @@ func searchFlags(cmd *cobra.Command, search *client.Search) {
 	cmd.Flags().StringVar(&search.Filter, "filter", "", "only messages that match this CEL expression, such as 'body.total > 100'")
 }
 
+// numbering makes the sequence in a filter mean the one that lists show. Other filters do not need the parameter.
+func numbering(filter string) string {
+	if strings.Contains(filter, "sequence") {
+		return api.NumberingOfQueue
+	}
+	return ""
+}
+
+// chosenIDs are the values of --id.
+type chosenIDs []string
+
+func (ids *chosenIDs) flag(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar((*[]string)(ids), "id", nil, "only the dead letters with this message `ID`; repeatable")
+}
+
+func (ids chosenIDs) field() (field api.Nullable[[]string]) {
+	if len(ids) > 0 {
+		field = api.Set([]string(ids))
+	}
+	return field
+}
+
+// check returns an error if fewer dead letters were found than IDs were given.
+func (ids chosenIDs) check(found int64) error {
+	distinct := make(map[string]bool)
+	for _, id := range ids {
+		distinct[strings.ToLower(id)] = true
+	}
+	if found < int64(len(distinct)) {
+		return fmt.Errorf("%s selected only %s; the others are not dead letters here, or are in flight", Counted(len(distinct), "ID"), Counted(found, "dead letter"))
+	}
+	return nil
+}
+
 func newList() *cobra.Command {
 	p := client.Peek{Newest: true}
 	var from source
@@ -136,6 +166,7 @@ func newList() *cobra.Command {
 			return err
 		}
 		p.Source, p.Group, p.Limit = from.name(), g.ID, min(limit, pageSize)
+		p.Numbering = numbering(p.Search.Filter)
 		var all []api.Peeked
 		for m, err := range s.search(q, p) {
 			if err != nil {
@@ -149,7 +180,8 @@ func newList() *cobra.Command {
 	}, "dms message list orders --text refund", "dms message list orders --dead -o json")
 	cmd.Long = `List messages, newest first, without consuming them. The table shows the first 100
 characters of each body; JSON and YAML output is complete. A dead letter has the
-sequence that it has or had in QUEUE, and a delayed message gets one when it is due.`
+sequence that it has or had in QUEUE, and a delayed message gets one when it is due.
+That is also the sequence in --filter, here and in a purge or redrive.`
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of messages")
 	from.flags(cmd)
 	searchFlags(cmd, &p.Search)

@@ -109,7 +109,7 @@ func (s *session) showLocation(queue, id string, raw bool) error {
 	case missing != nil:
 		return missing
 	case found.Message == nil:
-		return errors.New(`the message's body is not available: it is not stored, or the credential lacks the "inspect" permission`)
+		return errors.New(`the message's body is not available: it is not stored, or the credential may not inspect the queue that has it`)
 	}
 	return s.showRaw(found.Message.Body, "")
 }

@@ -78,7 +78,7 @@ func messageRows(found api.Location) (rows view) {
 	case found.Status == string(domain.PresenceGone):
 		add("Body", `(no longer stored, or needs the "inspect" permission)`)
 	default:
-		add("Body", `(needs the "inspect" permission)`)
+		add("Body", `(needs the "inspect" permission on the queue that has the message)`)
 	}
 	return rows
 }

@@ -92,7 +92,7 @@ A name that another project has is rejected, unless --id is set.`
 		if cell(p, "move") == string(tenancy.MoveDone) {
 			s.cmd.PrintErrln("warning: tenants.auto_provision or a configured access key can recreate the project here, empty; route no client to this cluster")
 		}
-		return s.delete(path, newDeletion("project %q (%s) and all its data", cell(p, "name"), cell(p, "id")))
+		return s.delete(path, newDeletion("project %q (%s) and all its data: %s", cell(p, "name"), cell(p, "id"), s.describeProjectContents(path)))
 	}, "dms project delete shop")
 	Destructive(remove)
 	return Family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())

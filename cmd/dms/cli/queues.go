@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -44,62 +43,6 @@ func withPrefix(all []api.Queue, prefix string) []api.Queue {
 		rest, ok := strings.CutPrefix(q.Name, strings.TrimSuffix(prefix, "*"))
 		return !ok || strings.Contains(rest, ":")
 	})
-}
-
-func newPurge() *cobra.Command {
-	var from source
-	var cause, filter string
-	var dryRun bool
-	cmd := call("purge QUEUE", "Purge messages, dead letters or a group's backlog", func(s *session, args []string) error {
-		if cause+filter != "" && !from.dead {
-			return Usage("--cause and --filter require --dead")
-		}
-		q, g, err := from.resolve(s, args[0])
-		if err != nil {
-			return err
-		}
-		what := map[string]string{
-			"queue": "all messages", "delayed": "the delayed messages", "dead_letters": "the dead letters", "backlog": "the backlog",
-		}[from.name()]
-		if g.ID != "" {
-			what += fmt.Sprintf(" of group %q", from.group)
-		}
-		if cause != "" {
-			what += fmt.Sprintf(" with cause %q", cause)
-		}
-		if filter != "" {
-			what += fmt.Sprintf(" that match %q", filter)
-		}
-		if err := s.confirm("Purge %s in queue %q", what, args[0]); err != nil {
-			return err
-		}
-		sources := []string{from.name()}
-		if from == (source{}) {
-			sources = []string{"delayed", "queue"} // in this order, so that none escapes by becoming due
-		}
-		var total int64
-		for _, name := range sources {
-			purged, err := s.Purge(s.cmd.Context(), q, api.Purge{Source: name, Group: g.ID, Cause: selector(cause), Filter: selector(filter), DryRun: dryRun})
-			if err != nil {
-				return fmt.Errorf("after %s: %w", Counted(total, "message"), err)
-			}
-			total += purged.Messages
-		}
-		summary := "purged " + Counted(total, "message")
-		if dryRun {
-			summary = Counted(total, "message") + " would be purged"
-		}
-		return s.Show(map[string]int64{"messages": total}, [][]string{{summary}})
-	}, "dms queue purge orders --dry-run", "dms queue purge orders --dead --group billing")
-	cmd.Long = `Delete all messages of a queue, including delayed ones. Dead letters are purged only
-with --dead, which includes the queue's messages in its dead-letter queue. Purging a
-group's backlog does not affect other groups.`
-	from.flags(cmd)
-	causeFlag(cmd, &cause)
-	cmd.Flags().StringVar(&filter, "filter", "", "only dead letters that match this CEL expression")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "count the messages without purging them")
-	Destructive(cmd)
-	return cmd
 }
 
 func newQueueTag() *cobra.Command {

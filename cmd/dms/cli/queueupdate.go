@@ -95,17 +95,20 @@ func (o *queueFlags) updates(s *session) (change api.QueueChange, attributes map
 
 // confirmDeletion prompts before an update that deletes messages.
 func (o *queueFlags) confirmDeletion(s *session, q api.Queue, attributes map[string]string) error {
+	if !prompts(s.cmd) {
+		return nil
+	}
 	retention := o.retention
 	if seconds, err := strconv.Atoi(attributes[sqsqueue.RetentionPeriod]); err == nil {
 		retention = time.Duration(seconds) * time.Second
 	}
 	if retention > 0 && retention < q.Retention() {
-		if err := s.confirm("Delete the messages of queue %q that are older than %s", q.Name, durationText(retention)); err != nil {
+		if err := s.confirm("Delete the messages of queue %q that are older than %s (%s)", q.Name, durationText(retention), s.describeOlder(q, retention)); err != nil {
 			return err
 		}
 	}
 	if o.untilConsumed && q.Keep == "" {
-		return s.confirm("Delete the messages of queue %q that all groups have acknowledged", q.Name)
+		return s.confirm("Delete the messages of queue %q that all groups have acknowledged (%s)", q.Name, s.describeConsumed(q))
 	}
 	return nil
 }

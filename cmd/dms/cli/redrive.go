@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"dms/facade/api"
 	"dms/facade/client"
@@ -18,11 +19,17 @@ import (
 func newRedrive(to string) *cobra.Command {
 	var r api.Redrive
 	var search client.Search
+	var ids chosenIDs
+	var all bool
 	cmd := call("redrive QUEUE [GROUP]", "Redrive the dead letters of a group or a dead-letter queue, and wait for the job", onDeadLetters(func(s *session, q, group string) error {
 		r.Group, r.MessageTags, r.Text, r.Filter = group, search.MessageTags, search.Text, search.Filter
 		r.GroupKey, r.Cause = selector(search.GroupKey), selector(search.Cause)
+		r.IDs, r.Numbering = ids.field(), numbering(search.Filter)
 		if err := s.resolveRedriveTarget(q, &r); err != nil {
 			return err
+		}
+		if all {
+			return s.moveAll(q, r)
 		}
 		job, err := s.Redrive(s.cmd.Context(), q, r)
 		if err != nil {
@@ -41,20 +48,37 @@ func newRedrive(to string) *cobra.Command {
 			job.Total, job.Moved, job.Skipped, job.Failed = job.Total+more.Total, job.Moved+more.Moved, job.Skipped+more.Skipped, job.Failed+more.Failed
 			job.Problem, err = cmp.Or(job.Problem, more.Problem), errors.Join(err, failed)
 		}
-		if job.Total == 0 && group != "" && job.Queue == q {
-			s.cmd.PrintErrln("To redrive the messages of a dead-letter queue, omit the group.")
+		if job.Total == 0 && group == "" {
+			s.cmd.PrintErrln("To move messages that have not failed in DMS, pass --all and --to QUEUE.")
 		}
-		return errors.Join(err, s.showJob(job, verb))
+		return errors.Join(err, s.showJob(job, verb), ids.check(job.Moved+job.Failed))
 	}), "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100", "dms message redrive orders-dlq --filter 'body.total > 100'")
 	cmd.Long = cmd.Short + `.
 
 A group's dead letters include its messages in its dead-letter queue. Without GROUP,
-QUEUE must be a dead-letter queue, and each message returns to where it failed.`
+QUEUE must be a dead-letter queue, and each dead letter returns to where it failed.
+Messages that were sent to a dead-letter queue directly are moved only with --all.`
 	cmd.Flags().StringVar(&r.Target, "to", to, `target: "group" (where they failed), "queue" (all groups of that queue) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
+	cmd.Flags().BoolVar(&all, "all", false, "move every message of a dead-letter queue, failed or not, to the queue of --to")
+	ids.flag(cmd)
 	searchFlags(cmd, &search)
 	return cmd
+}
+
+// moveAll empties a dead-letter queue with an SQS move task.
+func (s *session) moveAll(queue string, r api.Redrive) error {
+	selective := slices.ContainsFunc([]string{"id", "tag", "group-key", "cause", "text", "filter"}, s.changed)
+	if selective || r.DryRun || r.Group != "" || r.Other == nil {
+		return Usage("--all requires --to QUEUE, and cannot be combined with GROUP, --dry-run or flags that select messages")
+	}
+	var job api.Job
+	if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+queue+"/redrive-to-source", api.RedriveToSource{Other: r.Other, Rate: r.Rate}, &job); err != nil {
+		return err
+	}
+	job, err := s.awaitJob(job)
+	return errors.Join(err, s.showJob(job, "moved"))
 }
 
 // newRedriveQueue returns the former command for dead-letter queues.

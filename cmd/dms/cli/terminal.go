@@ -71,11 +71,16 @@ func (s *session) confirm(format string, args ...any) error {
 	return Confirm(s.cmd, fmt.Sprintf("Signed in to project %s at %s.\n", s.profile.Project, s.profile.Endpoint)+fmt.Sprintf(format, args...))
 }
 
-// Confirm asks the user to confirm a request, and returns an error if the user declines.
-func Confirm(cmd *cobra.Command, request string) error {
+// prompts reports whether Confirm asks the user. A command counts what it deletes only then.
+func prompts(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
 	dryRun, _ := cmd.Flags().GetBool("dry-run") // false if the command has no such flag
-	if yes || dryRun || !isTerminal(cmd.InOrStdin()) || !isTerminal(cmd.ErrOrStderr()) {
+	return !yes && !dryRun && isTerminal(cmd.InOrStdin()) && isTerminal(cmd.ErrOrStderr())
+}
+
+// Confirm asks the user to confirm a request, and returns an error if the user declines.
+func Confirm(cmd *cobra.Command, request string) error {
+	if !prompts(cmd) {
 		return nil
 	}
 	cmd.PrintErrf("%s? [y/N] ", request)
