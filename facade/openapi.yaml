@@ -7119,6 +7119,7 @@ components:
         text: {type: [string, 'null'], maxLength: 1024}
         filter: {type: [string, 'null'], maxLength: 1024}
         rate: {type: [integer, 'null'], minimum: 0, maximum: 10000, description: Maximum messages per second. 0 means unlimited.}
+        all_messages: {type: [boolean, 'null'], description: 'Also moves the messages of a dead-letter queue that have not failed. Requires the target `other`, and no group_id.'}
         stop_on_failure: {type: [boolean, 'null']}
         dry_run: {type: [boolean, 'null']}
     Job:

@@ -33,6 +33,7 @@ func (b *Broker) DeadLetterQueues(ctx context.Context, ref domain.GroupRef) (all
 		}
 		if len(sources) > 0 || r.SharedDeadLetters { // another project must not be able to make all its messages dead letters
 			itself := domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0, OnlyFailed: true}
+			all = slices.DeleteFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == ref.Queue })
 			all = slices.Insert(all, 0, domain.DeadLetterQueue{Holder: itself, Sources: sources})
 		}
 		return nil
@@ -50,7 +51,7 @@ func (s *session) deadLetterQueuesOfGroups(ctx context.Context, q *store.Queue, 
 		if err != nil {
 			return nil, err
 		}
-		if to == nil || to.Ref == q.Ref || slices.ContainsFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == to.Ref.Queue }) {
+		if to == nil || slices.ContainsFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == to.Ref.Queue }) {
 			continue
 		}
 		h := domain.Holder{Queue: to.Ref.Queue, From: q.Name}

@@ -362,7 +362,7 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 
 // namedQueue returns the queue that the request has named, or "" if that is a source of the queue that has the dead letters.
 func (r *redrive) namedQueue() domain.QueueID {
-	if h := r.Request.Holder; h != nil && h.From != "" {
+	if h := r.Request.Holder; h != nil && h.From != "" && h.From != r.q.Name {
 		return ""
 	}
 	return r.ref.Queue

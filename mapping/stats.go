@@ -44,6 +44,7 @@ type statsCollector struct {
 	counted   map[domain.GroupID]taggedCount
 	journals  map[domain.QueueID]cachedJournal
 	scheduled map[domain.QueueID]scheduledCount
+	failed    map[domain.QueueID]failedCount
 	settings  map[domain.QueueID]queueSettings
 
 	hibernated []domain.QueueID // queues that have ever hibernated, and may have no stream
@@ -84,6 +85,7 @@ func newStatsCollector(s *session) *statsCollector {
 		pass: semaphore.NewWeighted(1),
 		s:    s, dead: make(map[domain.GroupID]deadLetterCounts), firsts: make(map[domain.GroupID]firstUnsettled), counted: make(map[domain.GroupID]taggedCount),
 		journals: make(map[domain.QueueID]cachedJournal), dirty: make(map[string]bool),
+		failed:    make(map[domain.QueueID]failedCount),
 		scheduled: make(map[domain.QueueID]scheduledCount), settings: make(map[domain.QueueID]queueSettings),
 	}
 }
@@ -108,6 +110,7 @@ func (f *statsCollector) discardCaches() {
 	clear(f.counted)
 	clear(f.journals)
 	clear(f.scheduled)
+	clear(f.failed)
 	clear(f.settings)
 	f.schedule.invalidateAll()
 	f.hibernatedChanged()
@@ -188,9 +191,10 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*StreamSta
 			delete(f.settings, id)
 			delete(f.journals, id)
 			delete(f.scheduled, id)
+			delete(f.failed, id)
 		}
 	}
-	f.markDeadQueues(all)
+	f.markDeadQueues(ctx, all)
 	return all, nil
 }
 

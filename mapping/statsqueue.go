@@ -58,8 +58,8 @@ type queueSettings struct {
 	record *schema.Record
 }
 
-// markDeadQueues counts the backlog of each dead-letter queue, also of a subscription, as dead letters of its SQS or first group.
-func (f *statsCollector) markDeadQueues(all []domain.QueueStats) {
+// markDeadQueues adds the dead letters in each dead-letter queue, also of a subscription, to those of its SQS or first group.
+func (f *statsCollector) markDeadQueues(ctx context.Context, all []domain.QueueStats) {
 	queues := make([]domain.Queue, 0, len(f.settings))
 	for _, s := range f.settings {
 		queues = append(queues, s.Queue)
@@ -84,7 +84,7 @@ func (f *statsCollector) markDeadQueues(all []domain.QueueStats) {
 		if (targets[q.Ref.Queue] || names[q.Name]) && len(q.Groups) > 0 {
 			i := slices.IndexFunc(f.settings[q.Ref.Queue].record.Groups, func(g schema.Group) bool { return g.SQS })
 			g := &q.Groups[max(i, 0)]
-			g.DeadQueue, g.DeadWaiting = true, g.DeadWaiting+g.Available
+			g.DeadQueue, g.DeadWaiting = true, g.DeadWaiting+f.countFailed(ctx, q, *g)
 		}
 	}
 }

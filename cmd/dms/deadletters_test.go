@@ -25,6 +25,15 @@ func withDeadLetterQueue(t *testing.T, dead string, sources ...string) {
 	succeeds(t, "", "apply", writeTemp(t, file))
 }
 
+func queueID(t *testing.T, name string) string {
+	t.Helper()
+	var q struct{ ID string }
+	if err := json.Unmarshal([]byte(succeeds(t, "", "queue show -o json", name)), &q); err != nil {
+		t.Fatal(err)
+	}
+	return q.ID
+}
+
 // sendDead sends a message, dead-letters it in a group, and returns its ID.
 func sendDead(t *testing.T, queue, group, body string) string {
 	t.Helper()
@@ -82,6 +91,8 @@ func testMutualDeadLetterQueues(t *testing.T) {
 	succeeds(t, "", "queue update retry --dead-letter-queue work --max-consume-count 1")
 	succeeds(t, "", "message send work live")
 	sendDead(t, "work", "sqs", "failed")
+	eventuallyMatches(t, `"dead_letters": ?0,`, "api", "GET", "/health?queue_id="+queueID(t, "work"))
+	eventuallyMatches(t, `"dead_letters": ?1,`, "api", "GET", "/health?queue_id="+queueID(t, "retry"))
 	wantListed(t, "2failed", "--dead work")
 	succeeds(t, "0 of 0 moved", "message redrive work --to retry")
 	succeeds(t, "purged 1 message", "queue purge work --dead")
@@ -109,8 +120,8 @@ func testConsumeFromDeadLetterQueue(t *testing.T) {
 
 func testRedrivenMessagesAreListedAndCounted(t *testing.T) {
 	withDeadLetterQueue(t, "again-dlq", "again")
-	id := sendDead(t, "again", "sqs", "a")
-	sendDead(t, "again", "sqs", "b")
+	sendDead(t, "again", "sqs", "a")
+	id := sendDead(t, "again", "sqs", "b")
 	succeeds(t, "2 of 2 moved", "message redrive again sqs")
 	eventually(t, "status: consumed", "message show again "+id)
 	succeeds(t, "", "message send again later --delay 1h")

@@ -188,7 +188,7 @@ func (a twoAPIs) testSharedDeadQueue() {
 	a.awaitVisible("payments", 3)
 	a.equal("redrive to another queue", a.redrive(dead, `{"target":"other","queue_id":"`+path.Base(mail)+`"}`), "done: 0 of 0, 0 skipped, 0 failed")
 	a.equal("purged without having failed", a.purged(dead, ""), int64(0))
-	a.rest.Must(202, "POST", dead+"/redrive-to-source", `{"queue_id":"`+path.Base(mail)+`"}`, nil)
+	a.equal("redrive of all messages", a.redrive(dead, `{"target":"other","all_messages":true,"queue_id":"`+path.Base(mail)+`"}`), "done: 1 of 1, 0 skipped, 0 failed")
 	a.awaitVisible("mail", 3)
 	a.awaitVisible("dlq", 0)
 	a.rest.Must(400, "POST", mail+"/redrive", `{"target":"group"}`, nil)

@@ -262,6 +262,7 @@ type Redrive struct {
 	Filter      string             `json:"filter,omitzero"`
 	GroupKey    Nullable[string]   `json:"group_key,omitzero"`
 	Cause       Nullable[string]   `json:"cause,omitzero"`
+	All         bool               `json:"all_messages,omitzero"`
 	Rate        int                `json:"rate,omitzero"` // messages a second; 0 is unlimited
 	Stop        bool               `json:"stop_on_failure,omitzero"`
 	DryRun      bool               `json:"dry_run,omitzero"`

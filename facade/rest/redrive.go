@@ -52,7 +52,7 @@ func parseRedrive(c *middleware.Call) (group domain.GroupID, r domain.Redrive, _
 	case len(req.Attributes) > domain.MaxSearchAttributes:
 		return "", r, invalidf("attributes must have at most %d elements", domain.MaxSearchAttributes)
 	}
-	r = domain.Redrive{Target: domain.Target(req.Target), Search: domain.Search{Text: req.Text, Filter: req.Filter}, Rate: req.Rate, Stop: req.Stop, DryRun: req.DryRun}
+	r = domain.Redrive{Target: domain.Target(req.Target), Search: domain.Search{Text: req.Text, Filter: req.Filter}, Rate: req.Rate, Stop: req.Stop, DryRun: req.DryRun, All: req.All}
 	var errs [7]error
 	group, errs[0] = optionalGroup(req.Group)
 	r.Other, errs[1] = optional(req.Other, c.ParseQueueID)
@@ -65,6 +65,9 @@ func parseRedrive(c *middleware.Call) (group domain.GroupID, r domain.Redrive, _
 	r.Search.QueueSequences, errs[6] = parseNumbering(req.Numbering)
 	if err := cmp.Or(cmp.Or(errs[:]...), checkSelector("group_key", req.GroupKey), checkSelector("cause", req.Cause), checkRate(req.Rate, domain.MaxRate)); err != nil {
 		return "", r, err
+	}
+	if r.All && (group != "" || r.Target != domain.ToOther) {
+		return "", r, invalidf(`all_messages requires target "other", and no group_id`)
 	}
 	r.Search = r.Search.Where("group_key", req.GroupKey.OrZero()).Where("cause", req.Cause.OrZero())
 	return group, r, r.Validate()

@@ -150,6 +150,7 @@ func (s *Service) heldRedrive(c *middleware.Call, d domain.DeadLetterQueue, req 
 	if err := s.EnforceMove(c, d.Queue); err != nil {
 		return req, err
 	}
+	d.OnlyFailed = d.OnlyFailed && !req.All
 	if req.Holder = &d.Holder; !req.Search.Empty() {
 		if err := c.CheckData(middleware.ReadsContents, d.Queue, selectingInQueue); err != nil {
 			return req, err

@@ -253,7 +253,7 @@ func (s *Service) StartMove(c *middleware.Call, to domain.QueueRef, name string,
 	if to.Queue != "" {
 		req.Target = domain.ToOther
 	}
-	all[0].OnlyFailed = false // as in SQS, a task takes every message
+	req.All = true // as in SQS, a task takes every message
 	if req, err = s.heldRedrive(c, all[0], req); err != nil {
 		return domain.Job{}, err
 	}

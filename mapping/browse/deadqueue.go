@@ -91,3 +91,39 @@ func (s *Reader) ScanQueue(ctx context.Context, q *store.Queue, from uint64, lim
 	}
 	return (&walk{view: v}).read(ctx, max(from, v.low), limit)
 }
+
+// Limits of CountFailed.
+const (
+	maxCounted      = 4 * BatchMessages
+	maxCountedBytes = 4 * BatchBytes
+)
+
+// CountFailed counts the oldest messages in the backlog of a dead-letter queue: those that have failed elsewhere, and the others.
+func (s *Reader) CountFailed(ctx context.Context, queue domain.QueueID) (failed, others int64, _ error) {
+	v, err := s.holderView(ctx, domain.Holder{Queue: queue, OnlyFailed: true})
+	if err != nil {
+		return 0, 0, err
+	}
+	scanned, size := 0, 0
+	for f, err := range v.all(ctx) {
+		if err != nil {
+			return 0, 0, err
+		}
+		m, isLetter := v.describe(f)
+		switch settled, err := v.settled(ctx, m); {
+		case err != nil:
+			return 0, 0, err
+		case settled:
+		case isLetter:
+			failed++
+		default:
+			others++
+		}
+		scanned++
+		size += len(f.Payload)
+		if scanned == maxCounted || size > maxCountedBytes {
+			break
+		}
+	}
+	return failed, others, nil
+}

@@ -48,6 +48,8 @@ type Redrive struct {
 	Rate   int         `json:"Rate"`   // messages in a second at most; 0 means no limit
 	Stop   bool        `json:"Stop"`   // at the first message that cannot be moved
 	DryRun bool        `json:"DryRun"` // only count
+	// All also moves the messages of a dead-letter queue that have not failed. A job stores it as Holder.OnlyFailed.
+	All bool `json:"-"`
 	// Queued moves the messages that SQS clients would receive, not a group's dead letters. OtherName is then the name of Other.
 	Queued    bool   `json:"Queued,omitempty"`
 	OtherName string `json:"OtherName,omitempty"`

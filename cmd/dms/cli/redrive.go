@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"dms/facade/api"
 	"dms/facade/client"
@@ -20,7 +19,6 @@ func newRedrive(to string) *cobra.Command {
 	var r api.Redrive
 	var search client.Search
 	var ids chosenIDs
-	var all bool
 	cmd := call("redrive QUEUE [GROUP]", "Redrive the dead letters of a group or a dead-letter queue, and wait for the job", onDeadLetters(func(s *session, q, group string) error {
 		r.Group, r.MessageTags, r.Text, r.Filter = group, search.MessageTags, search.Text, search.Filter
 		r.GroupKey, r.Cause = selector(search.GroupKey), selector(search.Cause)
@@ -28,8 +26,8 @@ func newRedrive(to string) *cobra.Command {
 		if err := s.resolveRedriveTarget(q, &r); err != nil {
 			return err
 		}
-		if all {
-			return s.moveAll(q, r)
+		if r.All && (group != "" || r.Other == nil) {
+			return Usage("--all requires --to QUEUE, and cannot be combined with GROUP")
 		}
 		job, err := s.Redrive(s.cmd.Context(), q, r)
 		if err != nil {
@@ -48,7 +46,7 @@ func newRedrive(to string) *cobra.Command {
 			job.Total, job.Moved, job.Skipped, job.Failed = job.Total+more.Total, job.Moved+more.Moved, job.Skipped+more.Skipped, job.Failed+more.Failed
 			job.Problem, err = cmp.Or(job.Problem, more.Problem), errors.Join(err, failed)
 		}
-		if job.Total == 0 && group == "" {
+		if job.Total == 0 && group == "" && !r.All {
 			s.cmd.PrintErrln("To move messages that have not failed in DMS, pass --all and --to QUEUE.")
 		}
 		return errors.Join(err, s.showJob(job, verb), ids.check(job.Moved+job.Failed))
@@ -61,24 +59,10 @@ Messages that were sent to a dead-letter queue directly are moved only with --al
 	cmd.Flags().StringVar(&r.Target, "to", to, `target: "group" (where they failed), "queue" (all groups of that queue) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
-	cmd.Flags().BoolVar(&all, "all", false, "move every message of a dead-letter queue, failed or not, to the queue of --to")
+	cmd.Flags().BoolVar(&r.All, "all", false, "also move the messages of a dead-letter queue that have not failed; requires --to QUEUE")
 	ids.flag(cmd)
 	searchFlags(cmd, &search)
 	return cmd
-}
-
-// moveAll empties a dead-letter queue with an SQS move task.
-func (s *session) moveAll(queue string, r api.Redrive) error {
-	selective := slices.ContainsFunc([]string{"id", "tag", "group-key", "cause", "text", "filter"}, s.changed)
-	if selective || r.DryRun || r.Group != "" || r.Other == nil {
-		return Usage("--all requires --to QUEUE, and cannot be combined with GROUP, --dry-run or flags that select messages")
-	}
-	var job api.Job
-	if err := s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+queue+"/redrive-to-source", api.RedriveToSource{Other: r.Other, Rate: r.Rate}, &job); err != nil {
-		return err
-	}
-	job, err := s.awaitJob(job)
-	return errors.Join(err, s.showJob(job, "moved"))
 }
 
 // newRedriveQueue returns the former command for dead-letter queues.

@@ -116,6 +116,8 @@ test('a dead letter is sent again to its source, and a message without a source 
   await s.role('radio', /^Another queue/).check();
   await blocks('Redrive', 'Choose a queue first.');
   await s.choose(/^Queue/, 'rescued');
+  await s.shows('1 message will be moved');
+  await s.role('checkbox', /^Also move messages/).check();
   await rejects(/^Rate limit/, '-1', 'from 0 to 10,000', 'Redrive');
   await s.fill(/^Rate limit/, '');
   await s.confirm('Redrive');

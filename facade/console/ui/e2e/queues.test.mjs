@@ -240,7 +240,7 @@ test('causes cover all dead letters, and a cause that is gone stops filtering', 
   await hasCounts(w, made, { dead_letters: 110 });
   const { messages: [oldest] } = await w.api(`/queues/${made.queue}/messages?source=dead_letters&order=oldest&limit=1`);
   await go(`/queues/${made.queue}?tab=dead&at=${oldest.sequence}`);
-  await role('heading', `Dead letter ${oldest.sequence}`).waitFor();
+  await role('heading', `Dead letter ${oldest.dead.source_sequence}`).waitFor();
   await button('103 × font missing').click();
   await button('Redrive 103…').click();
   await shows('103 messages will be moved');

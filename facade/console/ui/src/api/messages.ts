@@ -26,6 +26,7 @@ export interface Look {
   group_id?: string;
   order?: string;
   from_sequence?: number;
+  numbering?: string;
   from_time?: string;
   limit?: number;
   cursor?: string;

@@ -72,6 +72,9 @@ export const showHealth = (project: string, queue?: string) =>
 export const countContents = (project: string, queue?: string) =>
   queryOptions({ queryKey: ['dry', project, 'contents', queue ?? ''], queryFn: ({ signal }) => fetchHealth(project, queue, signal) });
 
+/** countGroupContents is countContents for the dead letters and redriven messages of a queue's groups. */
+export const countGroupContents = (project: string, queue: string) => queryOptions({ ...listGroups(project, queue), queryKey: ['dry', project, 'groups', queue] });
+
 export const showRange = (project: string, range: Range) =>
   queryOptions({ queryKey: ['range', project, range], queryFn: ({ signal }) => over(project, range, { signal }), placeholderData: (before) => before });
 

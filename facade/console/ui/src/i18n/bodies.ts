@@ -212,6 +212,7 @@ export const messages = {
   'redrive.rate': ['Rate limit (messages/s)', 'Débit maximal (messages/s)'],
   'redrive.ratehint': ['0 means unlimited', '0 : illimité'],
   'redrive.stop': ['Stop at the first failure', 'Arrêter au premier échec'],
+  'redrive.unfailed': ['Also move messages that were sent to this queue directly', 'Déplacer aussi les messages envoyés directement à cette file'],
   'redrive.wouldbe': ['{n, plural, =0 {No messages} one {# message} other {# messages}} will be moved.', '{n, plural, =0 {Aucun message ne sera déplacé} one {# message sera déplacé} other {# messages seront déplacés}}.'],
   'redrive.counting': ['Counting…', 'Comptage…'],
   'redrive.start': ['Redrive', 'Relancer'],

@@ -1,11 +1,10 @@
 import Box from '@cloudscape-design/components/box';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
-import { useQuery, useQueryClient } from '@tanstack/react-query';
+import { useQueries, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
-import { ownDeadLetters } from '../api/health';
 import { ApiError, json } from '../api/http';
-import { countContents } from '../api/queries';
+import { countContents, countGroupContents } from '../api/queries';
 import type { DeletedQueues, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
@@ -27,11 +26,19 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
   const word = queues.length === 1 ? displayName(queues[0]!) : t('delete.word');
   const topic = queues.length === 1 && isTopic(queues[0]!);
   const contents = useQuery(countContents(project, queues.length === 1 ? queues[0]!.id : undefined));
+  const groupsOf = (queue: Queue) => contents.data?.groups.filter((g) => g.queue_id === queue.id) ?? [];
+  // The report does not tell redriven messages from the rest of a backlog.
+  const occupied = queues.filter((queue) => groupsOf(queue).some((g) => g.available_messages + g.dead_letters > 0));
+  const details = useQueries({ queries: occupied.map((queue) => countGroupContents(project, queue.id)) });
+  const counting = contents.isPending || details.some((d) => d.isPending);
   const describe = (queue: Queue) => {
     const counts = contents.data?.queues.find((q) => q.id === queue.id);
-    const groups = contents.data?.groups.filter((g) => g.queue_id === queue.id) ?? [];
-    if (!counts || groups.length < queue.group_count) return t(contents.isPending ? 'redrive.counting' : 'delete.unknown');
-    return t('delete.row', { messages: counts.messages, delayed: counts.scheduled_messages, dead: groups.reduce((n, g) => n + ownDeadLetters(g), 0), groups: groups.length });
+    const groups = groupsOf(queue).length;
+    const held = occupied.includes(queue) ? details[occupied.indexOf(queue)]?.data?.groups : [];
+    if (!counts || !held || groups < queue.group_count) return t(counting ? 'redrive.counting' : 'delete.unknown');
+    const redriven = held.reduce((n, g) => n + (g.outcomes?.redriven.backlog ?? 0), 0);
+    const dead = held.reduce((n, g) => n + (g.available_deadletters ?? 0), 0);
+    return t('delete.row', { messages: counts.messages, redriven, delayed: counts.scheduled_messages, dead, groups });
   };
 
   const run = async () => {
@@ -53,7 +60,7 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
       title={topic ? t('topics.delete') : t('delete.title', { n: queues.length })}
       act={results.size > 0 ? t('delete.retry') : t('action.delete')}
       word={word}
-      blocked={contents.isPending && t('wrong.waiting')}
+      blocked={counting && t('wrong.waiting')}
       code={{ request: { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: left.slice(0, atOnce).map((queue) => queue.id) }) } }}
       run={run}
       onClose={onClose}

@@ -1,6 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { ownDeadLetters } from '../../api/health';
-import { countContents } from '../../api/queries';
+import { countGroupContents } from '../../api/queries';
 import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
@@ -12,7 +11,7 @@ export function DeleteGroup({ queue, group, onClose, onDeleted }: GroupDialogPro
   const t = useT();
   const flash = useFlash();
   const send = useGroupRequest();
-  const contents = useQuery(countContents(useProject(), queue.id));
+  const contents = useQuery(countGroupContents(useProject(), queue.id));
   const counts = contents.data?.groups.find((g) => g.id === group.id);
   const kind = isTopic(queue) && group.target ? 'subscriptions' : 'groups';
   const request = { method: 'DELETE', path: `/queues/${queue.id}/groups/${group.id}` } as const;
@@ -24,7 +23,7 @@ export function DeleteGroup({ queue, group, onClose, onDeleted }: GroupDialogPro
   return (
     <Dialog title={t(`${kind}.delete`)} act={t('action.delete')} word={group.name} blocked={contents.isPending && t('wrong.waiting')} code={{ request }} run={run} onClose={onClose}>
       <span>{t(`${kind}.deletetext`)}</span>
-      <span aria-live="polite">{counts ? t('groups.deletecount', { backlog: counts.available_messages, dead: ownDeadLetters(counts) }) : t(contents.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
+      <span aria-live="polite">{counts ? t('groups.deletecount', { backlog: counts.available_messages, dead: counts.available_deadletters ?? 0 }) : t(contents.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
     </Dialog>
   );
 }

@@ -16,6 +16,7 @@ import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { displayName, isTopic, sqsGroup } from '../../lib/queuekind';
+import { queueSequence } from '../../lib/sequence';
 import { oneLine } from '../../lib/visible';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
@@ -86,7 +87,7 @@ function Letters({ queue, health }: HealthTabProps) {
   // A cause that no longer occurs stops filtering.
   const cause = causes.data?.causes.find((c) => c.cause === wantedCause);
   if (wantedCause !== undefined && causes.data && !cause) setCause(undefined);
-  const look = { source: 'dead_letters', order: 'newest', limit: 100, group_id: group, cause: cause?.cause, ...search.look };
+  const look = { source: 'dead_letters', order: 'newest', limit: 100, group_id: group, cause: cause?.cause, ...(search.active && { numbering: 'queue' }), ...search.look };
   const found = useInfiniteQuery({
     // Jobs change it, and so do groups.
     queryKey: ['groups', project.id, queue.id, 'dead', look],
@@ -178,7 +179,7 @@ function Letters({ queue, health }: HealthTabProps) {
           onSelectionChange={(e) => setSelected(e.detail.selectedItems)}
           onRowClick={(e) => setShown(e.detail.item)}
           enableKeyboardNavigation
-          ariaLabels={{ tableLabel: t('queue.dead'), selectionGroupLabel: t('queue.dead'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: m.sequence }) }}
+          ariaLabels={{ tableLabel: t('queue.dead'), selectionGroupLabel: t('queue.dead'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: queueSequence(m, queue.id) }) }}
           header={
             <Header
               counter={list.length > 0 ? `(${f.count(list.length)}${found.hasNextPage ? '+' : ''})` : ''}
@@ -199,7 +200,7 @@ function Letters({ queue, health }: HealthTabProps) {
             </Header>
           }
           columnDefinitions={fitColumns(narrow || Boolean(shown), ['sequence', 'reason', ...(narrow ? [] : ['body'])], [
-            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: queueSequence(m, queue.id) })}>{f.count(queueSequence(m, queue.id))}</Button></span> },
             { id: 'reason', header: t('viewer.reason'), cell: (m) => <><span className="cell clamped dead-facts"><Visible text={oneLine(m.dead?.reason.split('\n')[0] || '–', 200)} /></span>{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 160 },
             ...groupKeyColumn(t, queue, list),

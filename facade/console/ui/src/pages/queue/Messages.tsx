@@ -114,7 +114,8 @@ function Browse({ queue, health }: HealthTabProps) {
   );
   const direct = useQuery({
     queryKey: ['peek', project, queue.id, 'one', wanted],
-    queryFn: async ({ signal }) => (await peek(project, queue.id, { from_sequence: wanted!, limit: 1 }, { signal })).messages[0] ?? null,
+    // Redriven messages come first whatever their numbers, so the filter skips the later ones.
+    queryFn: async ({ signal }) => (await peek(project, queue.id, { from_sequence: wanted!, filter: `sequence == ${wanted!}`, limit: 1 }, { signal })).messages[0] ?? null,
     enabled: wanted !== undefined,
   });
   const shown = own && (source === 'delayed' || own.sequence === wanted) ? own : wanted !== undefined && direct.data?.sequence === wanted ? direct.data : null;

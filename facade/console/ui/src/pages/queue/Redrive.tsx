@@ -40,12 +40,15 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
   const [other, setOther] = useState('');
   const [rate, setRate] = useState('0');
   const [stop, setStop] = useState(false);
+  const [unfailed, setUnfailed] = useState(false);
+  const wholeQueue = target === 'other' && !selection.group_id && which === 'all';
   const body: Redrive = {
     ...(selection.group_id ? { group_id: selection.group_id } : {}),
     target,
     ...(target === 'other' ? { queue_id: other } : {}),
     ...(which === 'selected' ? selection : {}),
     ...(Number(rate) > 0 ? { rate: Number(rate) } : {}),
+    ...(wholeQueue && unfailed ? { all_messages: true } : {}),
     ...(stop ? { stop_on_failure: true } : {}),
   };
   const wrongRate = rate && wrongNumber(t, rate, 0, 10_000);
@@ -83,6 +86,7 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
           <Select selectedOption={options.find((o) => o.value === other) ?? null} options={options} filteringType="auto" onChange={(e) => setOther(e.detail.selectedOption.value ?? '')} />
         </FormField>
       )}
+      {wholeQueue && <Checkbox checked={unfailed} onChange={(e) => setUnfailed(e.detail.checked)}>{t('redrive.unfailed')}</Checkbox>}
       <NumberField label={t('redrive.rate')} hint={t('redrive.ratehint')} error={wrongRate} value={rate} onChange={setRate} />
       <Checkbox checked={stop} onChange={(e) => setStop(e.detail.checked)}>{t('redrive.stop')}</Checkbox>
       <div aria-live="polite">
