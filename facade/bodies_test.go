@@ -89,7 +89,7 @@ func (b *bodyOf) try(s *openapi3.Schema, in map[string]any) {
 		p := s.Properties[name].Value
 		set := func(v any) func() { return func() { in[name] = v } }
 		// An empty selection does not mean all.
-		if name != "sequences" && name != "cause" && (name != "filter" || !strings.HasSuffix(b.route.pattern, "/purge")) && (name != "group_key" || !strings.HasSuffix(b.route.pattern, "/redrive")) {
+		if name != "sequences" && name != "message_ids" && name != "cause" && (name != "filter" || !strings.HasSuffix(b.route.pattern, "/purge")) && (name != "group_key" || !strings.HasSuffix(b.route.pattern, "/redrive")) {
 			b.requireSameResponse(in, name, func() { delete(in, name) }, set(nil))
 		}
 		switch {

@@ -11,8 +11,6 @@ func testQueueUpdateSetsSQSAttributes(t *testing.T, q string) {
 	update := "queue update " + q
 	shows(t, update+" -o yaml --visibility-timeout 2m --retention 90m --description both --sqs-attribute ReceiveMessageWaitTimeSeconds=20s --dead-letter-queue "+dead, "both")
 	shows(t, "queue show "+q, "2m", "1h30m", "ReceiveMessageWaitTimeSeconds", "after 1 failed attempt, to "+dead)
-	succeeds(t, "", "group create", q, "bank")
-	succeeds(t, dead+`"; consume that queue`, "message consume --dead --wait 1s", q, "bank")
 	succeeds(t, "after 500 failed attempts", update+" --max-consume-count 500 --dead-letter-queue", dead)
 	succeeds(t, "off", update+" --max-consume-count 0")
 	fails(t, "DelaySeconds", update+" --delay 16m")
