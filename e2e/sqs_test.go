@@ -515,8 +515,8 @@ func TestSQSBatchesAnswerForEachEntry(t *testing.T) {
 func TestSQSQueuesAreManaged(t *testing.T) {
 	t.Parallel()
 	const name = "sqs-managed"
-	q := newSQSQueue(t, name, "MessageRetentionPeriod", "60", "Policy", `{"a": 1}`)
-	if got := q.attributes("Policy", "MessageRetentionPeriod"); got["Policy"] != `{"a": 1}` || got["MessageRetentionPeriod"] != "60" {
+	q := newSQSQueue(t, name, "MessageRetentionPeriod", "60", "Policy", `{"Statement": []}`)
+	if got := q.attributes("Policy", "MessageRetentionPeriod"); got["Policy"] != `{"Statement": []}` || got["MessageRetentionPeriod"] != "60" {
 		t.Errorf("the attributes are %v", got)
 	}
 	ctx := t.Context()

@@ -5270,7 +5270,7 @@ components:
         warnings:
           type: array
           items: {type: string}
-          description: One entry for each attribute or policy statement that is stored but not enforced, such as KmsMasterKeyId. Absent if there are none.
+          description: One entry for each attribute or policy statement that is stored but has no effect, such as KmsMasterKeyId or an Allow that can never grant. Absent if there are none.
         grants:
           type: array
           description: What the policy offers to other accounts, subject to its conditions and denials. Absent if it names none.
@@ -5282,10 +5282,26 @@ components:
               account: {type: string}
               actions: {type: array, items: {type: string}}
               active: {type: boolean, description: 'If false, the grant has no effect until the policy is set again.'}
+        subscription_changes:
+          type: array
+          description: In the response to a change of the policy, the subscriptions and targets that it suspends or resumes.
+          items:
+            type: object
+            additionalProperties: false
+            required: [subscription, suspended, backlog]
+            properties:
+              subscription: {type: string, description: 'The target''s group, or `ACCOUNT:NAME` of the other project''s queue or topic.'}
+              suspended: {type: boolean, description: False if the subscription resumes.}
+              redirected: {type: boolean, description: 'Its messages go to its dead-letter queue, if that allows the topic.'}
+              backlog: {type: integer, format: int64, description: Messages that waited at the time of the change. They are kept.}
+        kind:
+          type: string
+          enum: [rest, sqs]
+          description: How the queue was created. No attribute or policy changes it. Absent for a topic, and for a REST queue without SQS attributes.
         sqs_attributes:
           type: object
           additionalProperties: {type: string}
-          description: Attributes set through the SQS API. Absent for queues not created through it.
+          description: The queue's SQS attributes. Absent for a REST queue that has none.
         sns_attributes:
           type: object
           additionalProperties: {type: string}
@@ -5642,7 +5658,7 @@ components:
         acknowledged: {type: [integer, 'null'], description: Acknowledged by a consumer or delivered to the target.}
         dead_lettered: {type: [integer, 'null'], description: Moved to the group's dead letters or a dead-letter queue.}
         filtered: {type: [integer, 'null'], description: Did not match the group's filter or tags.}
-        discarded: {type: [integer, 'null'], description: Dropped by a subscription without a usable queue.}
+        discarded: {type: [integer, 'null'], description: Dropped from another project's backlog in a nearly full project or topic.}
         skipped: {type: [integer, 'null'], description: Skipped or purged.}
         expired: {type: [integer, 'null'], description: 'Reached the end of their retention, read or not.'}
         unknown: {type: integer, description: 'Left the backlog without a recorded outcome, for example under an earlier version.'}
@@ -6717,6 +6733,10 @@ components:
               topic: {type: string, description: The topic's ARN.}
               attributes: {type: object}
               dead_letter_queue: {type: string}
+        kind:
+          type: string
+          enum: [rest, sqs]
+          description: By default, `sqs_attributes`, `dead_letter_queue` or a name that ends in `.fifo` make a new queue an SQS queue.
         sqs_attributes: {type: object, additionalProperties: {type: string}}
         sqs_group: {type: boolean, description: Create the consumer group of SQS clients. The default is true for SQS queues.}
         sqs_group_name:
@@ -7205,15 +7225,20 @@ components:
             The service's verdict on the group, worst first. Show this field rather than `state`, which describes only the
             backlog. Later versions may add values; `needs_attention` covers them.
           type: string
-          enum: [discarding, expiring, unconfirmed, held, paused, failing, stuck, blocked, expires_soon, falling_behind, dead_letters, unknown, healthy]
+          enum: [discarding, expiring, unconfirmed, held, suspended, paused, failing, stuck, blocked, expires_soon, falling_behind, dead_letters, unknown, healthy]
         health_reason:
           description: |
             The cause of `health`. A group that has lost messages in the last 15 minutes has the reason of its other problem,
             or `none`. A healthy group has `none`, `throttled`, or `paused` while it has no backlog.
           type: string
-          enum: [not_confirmed, project_held, paused, needs_secret, target_failing, no_consumer, not_acknowledging, failing_message, near_retention,
+          enum: [not_confirmed, project_held, grant_missing, paused, needs_secret, target_failing, no_consumer, not_acknowledging, failing_message, near_retention,
             backlog_growing, has_dead_letters, dead_letter_queue, no_recent_sample, throttled, none]
         health_since: {type: [string, 'null'], format: date-time, description: 'When the problem in `health_reason` began, if that is known.'}
+        shared_topic:
+          type: boolean
+          description: |
+            The entry is the queue's subscription to a topic of another project, whose account and name `name` gives. Its messages
+            wait in that project. It is not among the queue's consumer groups; see `listSharedTopics`.
         needs_attention: {type: boolean, description: True unless `health` is `healthy` or `unknown`. Alarms can watch the metric of this name.}
         delivery_state: {$ref: '#/components/schemas/DeliveryState'}
         recently_discarded: {type: [integer, 'null'], description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}
@@ -7285,7 +7310,7 @@ components:
       properties:
         delivered: {type: integer, format: int64}
         filtered: {type: integer, format: int64, description: Messages that did not match.}
-        discarded: {type: integer, format: int64, description: 'Messages that a subscription dropped, for example because its queue was missing.'}
+        discarded: {type: integer, format: int64, description: Messages dropped from another project's backlog in a nearly full project or topic.}
         dead_lettered: {type: integer, format: int64, description: Messages that went to the group's dead letters or the subscription's dead-letter queue.}
         failing: {type: boolean, description: 'The latest attempt failed and will be retried. For a pending subscription, the latest confirmation request failed.'}
         last_success_at: {type: string, format: date-time}
@@ -7321,6 +7346,7 @@ components:
               backlog: {type: integer, format: int64, description: Messages that wait in the topic.}
               paused: {type: boolean, description: The topic's project has paused the delivery.}
               revoked: {type: boolean, description: The topic's policy no longer allows the subscription.}
+              suspended: {type: boolean, description: 'The policy of the topic or of the queue lacks a grant, so messages wait.'}
               status: {$ref: '#/components/schemas/TargetStatus'}
     SubscriptionList:
       type: object

@@ -202,7 +202,7 @@ func (r *redrive) toSubscription(ctx context.Context, topic *store.Queue, g *sch
 		return noSource, nil
 	}
 	target := g.Routing().Target
-	if !target.IsHTTP() { // the subscription would dead-letter the message again, or discard it
+	if !target.IsHTTP() { // the subscription would dead-letter the message again
 		if q, err := r.s.store.FindDestination(ctx, target.Queue); q == nil {
 			return destination{problem: "belongs to a subscription whose queue does not exist: create that queue first"}, err
 		}

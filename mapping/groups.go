@@ -58,7 +58,11 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 		return nil, err
 	}
 	r, err := s.store.ChangeExisting(ctx, q, func(r *schema.Record) error {
-		return cmp.Or(r.AddGroupsWithin(created, limits.Limits), r.CheckRoutingSize())
+		err := cmp.Or(r.AddGroupsWithin(created, limits.Limits), r.CheckRoutingSize())
+		for _, g := range created {
+			err = cmp.Or(err, r.CheckPartnerSize(g.Partner()))
+		}
+		return err
 	})
 	if err == nil && r.HasTargets() {
 		err = s.announceRoutes(ctx, q, r, false)
@@ -188,8 +192,12 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change fu
 			if (next.Target == nil) != (g.Target == nil) {
 				return errcode.Errorf(errcode.BadManageBody, "a consumer group cannot gain or lose its target; create another group")
 			}
+			before := g.AttributeBytes()
 			if err := s.setRouting(ctx, q, g, next); err != nil {
 				return err
+			}
+			if g.Partner() != "" && g.AttributeBytes() > before { // a subscription above the limit can still be paused or reduced
+				return r.CheckPartnerSize(g.Partner())
 			}
 			return r.CheckRoutingSize()
 		})

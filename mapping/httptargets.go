@@ -160,11 +160,13 @@ func (s *session) reseal(g *schema.Group) (changed bool) {
 	return changed
 }
 
-// reviseSubscriptions increments the revision of each SNS subscription that signs messages or delivers over HTTP. These depend on the
-// topic's attributes, which the coordinator rereads only when a revision changes.
+// reviseSubscriptions increments the revision of each SNS subscription that signs messages, delivers over HTTP or needs a grant. These
+// depend on the topic's attributes, which the coordinator rereads only when a revision changes.
 func reviseSubscriptions(r *schema.Record) (revised bool) {
 	for i := range r.Groups {
-		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {
+		routing := r.Groups[i].Routing()
+		t := routing.Target
+		if t.IsSubscription() && (t.IsHTTP() || t.SNS["SignMessages"] == "true" || t.Subscriber != "") {
 			r.Groups[i].SetRouting(routing)
 			revised = true
 		}

@@ -103,17 +103,3 @@ func TestAFullSubscriberDoesNotHoldUpTheOthers(t *testing.T) {
 		t.Errorf("the queue has %q", got)
 	}
 }
-
-func TestAnAbandonedSubscriberCannotFillTheProjectThroughItsTopic(t *testing.T) {
-	t.Parallel()
-	ps := pubSubOf(t, projectWithQuota(t, 4<<20), 1)
-	topic := ps.create(newTopic("events"))
-	ps.create(domain.NewQueue{Name: "abandoned", Mode: domain.Normal, MaxBytes: 1})
-	abandoned := ps.group(topic, "abandoned", subscribing("abandoned", ""))
-	for range 14 { // more than the quota
-		sendWhenThereIsRoom(t, ps.b, topic, domain.Message{Payload: payload(largeBody)})
-	}
-	ps.await(abandoned, func(g domain.Group) bool {
-		return g.Available > 0 && g.TargetStatus != nil && g.TargetStatus.Discarded > 0
-	})
-}

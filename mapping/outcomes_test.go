@@ -186,7 +186,7 @@ func TestStatsOfSubscriptionsWithoutAQueue(t *testing.T) {
 	topic, letters := ps.create(newTopic("t")), ps.queue("letters", domain.Normal)
 	redirected := subscribing("missing", "")
 	redirected.Target.DeadLetter = domain.Destination{Name: "letters", ByName: true}
-	ps.group(topic, "discarding", subscribing("missing", "a"))
+	ps.group(topic, "keeping", subscribing("missing", "a"))
 	ps.group(topic, "redirected", redirected)
 	ps.group(letters, "readers", domain.Routing{})
 	send(t, ps.b, topic, "a1", "a2", "c")
@@ -199,7 +199,7 @@ func TestStatsOfSubscriptionsWithoutAQueue(t *testing.T) {
 					got[g.Name] = g
 				}
 			}
-			return fmt.Sprintf("%+v, %v", got, err), got["discarding"].Outcomes.OutcomeCounts == outcomes{Discarded: 2, Filtered: 1} &&
+			return fmt.Sprintf("%+v, %v", got, err), got["keeping"].Outcomes.OutcomeCounts == outcomes{DeadLettered: 2, Filtered: 1} &&
 				got["redirected"].Outcomes.OutcomeCounts == outcomes{DeadLettered: 3} && got["readers"].DeadQueue && got["readers"].DeadWaiting == 3
 		})
 		ps.restart()

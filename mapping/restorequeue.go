@@ -13,6 +13,7 @@ import (
 	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/journal"
+	"dms/mapping/policy"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -41,6 +42,8 @@ type QueueBackup struct {
 type RestoredQueue struct {
 	ID     domain.QueueID            `json:"id"`
 	Groups map[string]domain.GroupID `json:"groups"` // group IDs by name
+	// InactiveGrants has the actions that the queue's policy offers to each other account. They have no effect until it is set again.
+	InactiveGrants map[string][]string `json:"inactive_grants,omitempty"`
 }
 
 // RestoreQueue adds a backed-up queue to a live project. The queue appears complete or not at all. It and its groups get new IDs,
@@ -98,6 +101,7 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 		}
 		tokens = append(tokens, schema.GroupToken(g.ID), schema.GroupToken(id))
 	}
+	r.deactivateGrants(q)
 	r.Record.Stream, r.Record.Restored = schema.Stream{Number: 1, First: 1}, nil
 	r.Config = schema.RestoredConfig(r.Config, r.result.ID, r.Name)
 	if kept, changed := r.Record.Attributes.KeptFor(); changed {
@@ -105,6 +109,24 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	}
 	r.tokens, r.journal = strings.NewReplacer(tokens...), journal.NewImporter(s.store, r.result.ID, s.b.Node.Name(), r.groups)
 	return r, nil
+}
+
+// deactivateGrants keeps the restore from bringing back a grant that was revoked after the backup. q is the queue as it was created.
+func (r *queueRestore) deactivateGrants(q domain.Queue) {
+	r.Record.Attributes.Apply(&q)
+	source := policy.SourceOf(r.s.store.ID, "", r.Name, q.SQS)
+	if source.Text == "" {
+		return
+	}
+	r.Record.Attributes.SQS = maps.Clone(q.SQS)
+	source.Deactivate(r.Record.Attributes.SQS)
+	if accountOf := r.s.store.Host.AccountOf; accountOf != nil {
+		source.Account = accountOf(source.Project)
+	}
+	r.result.InactiveGrants = make(map[string][]string)
+	for _, g := range policy.Compile(source).Grants() {
+		r.result.InactiveGrants[g.Account] = g.Actions
+	}
 }
 
 func (r *queueRestore) run(ctx context.Context) error {

@@ -59,6 +59,7 @@ type session struct {
 	queueNames    sync.Map            // caches queue IDs by name, for SQS requests
 	finding       *semaphore.Weighted // see maxConcurrentFinds
 	findingShared *semaphore.Weighted // see maxSharedFinds
+	partnerFinds  partnerTurns
 
 	series sync.Map // maps each running multi-part send (*domain.Series) to the number of parts that earlier attempts stored
 }

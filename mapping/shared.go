@@ -14,11 +14,12 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
+	"dms/tenancy/storage/jsclient"
 )
 
 // FindShared is the only way from one project into another. Accounts stay isolated: whatever follows it uses the owner's session.
 
-// maxSharedFinds limits the lookups of all other projects in one project, so that they cannot delay its own.
+// maxSharedFinds limits the lookups of all other projects in one project, so that they cannot delay its own. Each has one.
 const maxSharedFinds = 4
 
 // FindShared finds the queue or topic of owner whose policy, or with orSubscribed a subscription, admits another project's request.
@@ -37,7 +38,7 @@ func (b *Broker) FindShared(ctx context.Context, owner tenancy.ProjectID, name s
 	}
 	defer release()
 	for ; ; uncached = true { // the cached name may be that of a deleted queue
-		ref, err := s.queueNamed(ctx, s.findingShared, name, uncached)
+		ref, err := s.queueNamedFor(ctx, r.From, name, uncached)
 		missing, admitted := err != nil, false
 		if !missing {
 			admitted, err = s.admits(ctx, ref.Queue, &r, orSubscribed)
@@ -51,6 +52,20 @@ func (b *Broker) FindShared(ctx context.Context, owner tenancy.ProjectID, name s
 			return domain.QueueRef{}, notFound
 		}
 	}
+}
+
+// queueNamedFor is queueNamed for another project.
+func (s *session) queueNamedFor(ctx context.Context, partner tenancy.ProjectID, name string, uncached bool) (ref domain.QueueRef, err error) {
+	if _, cached := s.queueNames.Load(name); cached && !uncached {
+		return s.queueNamed(ctx, s.findingShared, name, false)
+	}
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
+	defer cancel()
+	err = s.partnerFinds.do(ctx, partner, func() (err error) {
+		ref, err = s.queueNamed(ctx, s.findingShared, name, uncached)
+		return err
+	})
+	return ref, err
 }
 
 func (s *session) admits(ctx context.Context, id domain.QueueID, r *policy.Request, orSubscribed bool) (bool, error) {
@@ -94,7 +109,7 @@ func (b *Broker) NoteSharedTopic(ctx context.Context, ref domain.QueueRef, arn s
 
 func (s *session) noteSharedTopic(ctx context.Context, q *store.Queue, arn string) error {
 	known := func(r *schema.Record) bool {
-		return slices.Contains(r.SharedTopics, arn) || len(r.SharedTopics) >= domain.MaxSharedTopics
+		return slices.Contains(r.SharedTopics, arn) || !hasRoomForTopic(r.SharedTopics, arn)
 	}
 	if r, err := s.store.RecordOf(ctx, q); err != nil || known(r) {
 		return err
@@ -106,6 +121,18 @@ func (s *session) noteSharedTopic(ctx context.Context, q *store.Queue, arn strin
 		return nil
 	})
 	return err
+}
+
+// hasRoomForTopic keeps the topics of one project from filling a queue's list.
+func hasRoomForTopic(listed []string, arn string) bool {
+	account, _ := policy.SplitARN(arn)
+	ofAccount := 0
+	for _, other := range listed {
+		if owner, _ := policy.SplitARN(other); owner == account {
+			ofAccount++
+		}
+	}
+	return ofAccount < domain.MaxSharedTopics && len(listed) < domain.MaxAllSharedTopics
 }
 
 // ForgetSharedTopic undoes NoteSharedTopic.

@@ -255,7 +255,8 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 		}
 		out.Groups = append(out.Groups, one)
 	}
-	return out, nil
+	err = f.addSharing(ctx, q, r, &out)
+	return out, err
 }
 
 // withoutCoordinator returns the progress of a queue's groups from its journal. They are idle, so it rereads that only occasionally.

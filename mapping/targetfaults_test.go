@@ -168,8 +168,8 @@ func TestTargetOfASubscriptionCanBeDeletedAndRecreated(t *testing.T) {
 	topic, r := ps.create(newTopic("t")), subscribing("to", "")
 	r.Target.DeadLetter = domain.Destination{Name: "fallback", ByName: true}
 	g := ps.group(topic, "g", r)
-	send(t, ps.b, topic, "discarded")
-	if s := ps.awaitSettled(g, 0); s.Discarded != 1 {
+	send(t, ps.b, topic, "kept")
+	if s := ps.awaitSettled(g, 1); s.DeadLettered != 1 {
 		t.Errorf("status: %+v", s)
 	}
 	fallback := delaying("fallback")
@@ -179,7 +179,7 @@ func TestTargetOfASubscriptionCanBeDeletedAndRecreated(t *testing.T) {
 		if ps.wantStored(to, body); time.Since(began) < time.Second-time.Millisecond {
 			t.Error("the copy was not delayed")
 		}
-		ps.awaitSettled(g, 0)
+		ps.awaitSettled(g, 1)
 		ps.check(ps.b.DeleteQueue(t.Context(), to))
 	}
 	send(t, ps.b, topic, "redirected")

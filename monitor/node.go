@@ -86,7 +86,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
 	panicked := i.total("dms.node.panics", "", "Panics that this node has recovered from. Each failed one request or one piece of background work.")
 	lostLeases := i.total("dms.node.leases.lost", "", "In-flight messages that this node had not recorded when another node took over their queue. They are redelivered before their visibility timeout.")
-	forwarded := i.total("dms.node.target.messages", "", "Messages of groups with a target, by result: delivered, filtered, dead_lettered, or discarded (the queue of a subscription is missing, full or no longer permitted).")
+	forwarded := i.total("dms.node.target.messages", "", "Messages of groups with a target, by result: delivered, filtered, dead_lettered, or discarded (another project's backlog in a nearly full project or topic).")
 	retried := i.total("dms.node.target.retries", "", "Failed attempts to deliver a batch to a target queue.")
 	pushed := i.total("dms.node.push.requests", "", "Requests to HTTP targets and subscriptions.")
 	pushFailures := i.total("dms.node.push.failures", "", "Requests to HTTP targets and subscriptions that got no 2xx response.")

@@ -79,7 +79,9 @@ func projectChanges(a apis, c chooser) []projectChange {
 	queueOrTopic := func() string { return pick(c, queue(), queue(), queue(), "topic:"+topic()) }
 	path := func(name string) string { return "/queues/" + a.queueID(name) }
 	filter := func() string { return pick(c, "! has(body.test)", "", "true", fmt.Sprintf("body == %q\n", c.text())) }
-	policy := func() string { return jsonText(object{c.text(): []any{c.text(), 1.5}}) }
+	policy := func() string {
+		return jsonText(object{"Statement": object{"Effect": "Allow", "Condition": object{c.text(): []any{c.text(), 1.5}}}})
+	}
 	group := func(queue string) string {
 		var list struct{ Groups []named }
 		if a.rest(http.MethodGet, path(queue)+"/groups?include_messages_num=false", nil, &list) != nil || len(list.Groups) == 0 {

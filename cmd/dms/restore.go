@@ -12,6 +12,8 @@ import (
 	"dms/cmd/dms/cli"
 	"dms/deploy/backup"
 	"dms/deploy/backup/backupstore"
+	"dms/facade/service/sqsqueue"
+	"dms/mapping/policy"
 	"dms/tenancy"
 
 	"github.com/spf13/cobra"
@@ -216,6 +218,8 @@ func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Clie
 			return fmt.Errorf("%d of %s not restored: %w", len(failed)+len(projects)-i, cli.Counted(len(projects), "project"), errors.Join(append(failed, err)...))
 		} else if err != nil {
 			failed = append(failed, err)
+		} else if _, err := fmt.Fprint(cmd.OutOrStdout(), describeGrants(verified[i], o.target(p))); err != nil {
+			return err
 		}
 	}
 	if len(failed) > 0 {
@@ -223,6 +227,29 @@ func (o *restoreOptions) restoreProjects(cmd *cobra.Command, client *backup.Clie
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Restored %s\n", cli.Counted(len(projects), "project"))
 	return err
+}
+
+// describeGrants lists what a restored project's policies offer to other projects. In a copy under another ID, no grant is in effect.
+func describeGrants(v *backup.Verified, id tenancy.ProjectID) string {
+	var text strings.Builder
+	policies := v.Policies()
+	for _, name := range slices.Sorted(maps.Keys(policies)) {
+		source := policies[name]
+		source.Account = sqsqueue.Account(string(source.Project))
+		source.Project = id
+		for _, g := range policy.Compile(source).Grants() {
+			state := "is in effect again"
+			if g.Project == "" {
+				state = "is inactive until the policy is set again"
+			}
+			fmt.Fprintf(&text, "project %s: %s: %s\n", id, cli.Plain(name), describeGrant(g.Account, g.Actions, state))
+		}
+	}
+	return text.String()
+}
+
+func describeGrant(account string, actions []string, state string) string {
+	return cli.Plain(fmt.Sprintf("the grant of %s to account %s %s", strings.Join(actions, ", "), account, state))
 }
 
 func (o *restoreOptions) restoreQueue(cmd *cobra.Command, client *backup.Client, v *backup.Verified, id tenancy.ProjectID) error {
@@ -233,6 +260,9 @@ func (o *restoreOptions) restoreQueue(cmd *cobra.Command, client *backup.Client,
 	text := fmt.Sprintf("Restored queue %s with the new ID %s\n", cmp.Or(o.rename, o.queue), q.ID)
 	for _, name := range slices.Sorted(maps.Keys(q.Groups)) {
 		text += fmt.Sprintf("  group %s: %s\n", name, q.Groups[name])
+	}
+	for _, account := range slices.Sorted(maps.Keys(q.InactiveGrants)) {
+		text += "  " + describeGrant(account, q.InactiveGrants[account], `is inactive until you set the policy again with "dms policy set"`) + "\n"
 	}
 	_, err = fmt.Fprintln(cmd.OutOrStdout(), text+"Update the clients, access keys and targets that refer to the old IDs.")
 	return err

@@ -73,7 +73,7 @@ func TestLoginDoesNotEchoTheSecret(t *testing.T) {
 func testMessageTable(t *testing.T, id string) {
 	for _, message := range []string{id, "2"} {
 		screen := strings.Join(strings.Fields(onTerminal(t, "message show topic:news "+message, "", "")), " ")
-		for _, want := range []string{"Attributes: region=eu", "Body: hello", "news-eu delivered in queue news-eu as ", "news-gone discarded", "http://127.0.0.1:", "news-us filtered out the "} {
+		for _, want := range []string{"Attributes: region=eu", "Body: hello", "news-eu delivered in queue news-eu as ", "news-gone dead", "http://127.0.0.1:", "news-us filtered out the "} {
 			if !strings.Contains(screen, want) || strings.Contains(screen, "sns-") {
 				t.Errorf("want %q and no generated name in %q", want, screen)
 			}
@@ -82,7 +82,7 @@ func testMessageTable(t *testing.T, id string) {
 	if screen := onTerminal(t, "message show topic:news 019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "", ""); strings.Count(screen, "\n") != 1 {
 		t.Errorf("want one line for an unknown ID, got %q", screen)
 	}
-	if piped := succeeds(t, "status: ", "message show topic:news", id); strings.Contains(piped, "reason:") {
+	if piped := succeeds(t, "status: ", "message show topic:news", id); strings.Contains(piped, "\n    reason:") {
 		t.Errorf("the output to a pipe has a new key:\n%s", piped)
 	}
 }

@@ -185,7 +185,7 @@ alarms: [{name: watching, queue: needed, metric: queued_messages, comparison: ">
 	key := strings.Fields(succeeds(t, "", "key create --queue needed --permission produce"))[2]
 	want := []string{
 		`queue "failing" loses its dead-letter queue`, `group "copy" of queue "forwarding" loses its target`,
-		`its subscription to topic "feed" stays, and discards`, `subscription "other" of topic "feed" loses its dead-letter queue`,
+		`its subscription to topic "feed" stays, and keeps new messages as its dead letters`, `subscription "other" of topic "feed" loses its dead-letter queue`,
 		`alarm "watching"`, "access key " + key,
 	}
 	testDeletionPrompt(t, "queue delete needed", want)
@@ -305,7 +305,7 @@ func testSpellingsAreEqual(t *testing.T) {
 	const arn = "arn:aws:sqs:us-east-1:000000000000:"
 	applies(t, `
 queues:
-- {name: spelled, dead_letter_queue: spelled-dlq, max_consume_count: 3, sqs_attributes: {Policy: {Statement: [{Action: [a, b], Resource: [c]}]}}}
+- {name: spelled, dead_letter_queue: spelled-dlq, max_consume_count: 3, sqs_attributes: {Policy: {Statement: [{Effect: Allow, Action: [a, b], Resource: [c]}]}}}
 - {name: spelled-dlq, sqs_attributes: {RedriveAllowPolicy: {redrivePermission: byQueue, sourceQueueArns: ["arn:aws:sqs:eu-west-1:000000000000:spelled"]}}}
 topics: [{name: spelled, subscriptions: [{queue: spelled, dead_letter_queue: spelled-dlq, attributes: {FilterPolicy: {k: [a, b]}}}]}]`, "")
 	create := func(queue, name, value, want string) {
@@ -315,8 +315,8 @@ topics: [{name: spelled, subscriptions: [{queue: spelled, dead_letter_queue: spe
 	policy := `{"maxReceiveCount":"3","deadLetterTargetArn":"` + arn + `spelled-dlq"}`
 	create("spelled", "RedrivePolicy", policy, "<QueueUrl>")
 	create("spelled", "RedrivePolicy", strings.Replace(policy, "-dlq", "", 1), "QueueAlreadyExists")
-	create("spelled", "Policy", `{"Statement":{"Resource":"c","Action":["b","a"]}}`, "<QueueUrl>")
-	create("spelled", "Policy", `{"Statement":{"Resource":"c","Action":"a"}}`, "QueueAlreadyExists")
+	create("spelled", "Policy", `{"Statement":{"Effect":"Allow","Resource":"c","Action":["b","a"]}}`, "<QueueUrl>")
+	create("spelled", "Policy", `{"Statement":{"Effect":"Allow","Resource":"c","Action":"a"}}`, "QueueAlreadyExists")
 	create("spelled-dlq", "RedriveAllowPolicy", `{"sourceQueueArns":["`+arn+`spelled"],"redrivePermission":"byQueue"}`, "<QueueUrl>")
 	sqsQuery(t, "Action=SetQueueAttributes&QueueUrl=spelled&Attribute.1.Name=RedrivePolicy&Attribute.1.Value="+url.QueryEscape(policy), "<SetQueueAttributesResponse")
 	sqsQuery(t, url.Values{

@@ -76,7 +76,7 @@ func testTopicCommands(t *testing.T, _ string) {
 	const publish = "topic publish news hello -a region=eu --subject greeting --dedup-id once"
 	id := succeeds(t, "", publish)
 	succeeds(t, id, publish)
-	eventuallyMatches(t, `/in +healthy +0 +1 +0 +0 .*\nnews-eu +healthy +0 +1 +0 +0 .*\nnews-gone +discarding +0 +0 +0 +0 +1 .*\nnews-us +healthy +0 +0 +1 +0 +0 +0 +yes `,
+	eventuallyMatches(t, `/in +healthy +0 +1 +0 +0 .*\nnews-eu +healthy +0 +1 +0 +0 .*\nnews-gone +(failing|dead_letters) +0 +0 +0 +1 +0 .*\nnews-us +healthy +0 +0 +1 +0 +0 +0 +yes `,
 		"topic", "subscriptions", "news")
 	succeeds(t, "greeting", "message list news-eu -o json")
 	succeeds(t, "outcome: filtered", "message show topic:news", strings.TrimSpace(id))

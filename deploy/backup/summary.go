@@ -41,17 +41,9 @@ func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, err
 	if err := v.findQueues(ctx); err != nil {
 		return nil, err
 	}
-	s := &Summary{Queues: make(map[string]string)}
+	s := &Summary{Queues: make(map[string]string), Policies: v.Policies()}
 	for name, q := range v.queuesByName() {
 		s.Queues[name] = q.stream.Config.Name
-		settings, _ := schema.ParseQueueConfig(domain.QueueRef{}, q.stream.Config) // an unreadable queue has no policy
-		q.record.Attributes.Apply(&settings)
-		if source := policy.SourceOf(p.ID, "", name, settings.SQS); source.Text != "" {
-			if s.Policies == nil {
-				s.Policies = make(map[string]policy.Source)
-			}
-			s.Policies[name] = source
-		}
 	}
 	for _, d := range v.dependents() {
 		s.SealingKeys = append(s.SealingKeys, d.sealing...)
@@ -59,6 +51,21 @@ func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, err
 	slices.Sort(s.SealingKeys)
 	s.SealingKeys = slices.Compact(s.SealingKeys)
 	return s, nil
+}
+
+// Policies returns the access policies of the project by the name of their queue, or nil if it has none.
+func (v *Verified) Policies() (all map[string]policy.Source) {
+	for name, q := range v.queuesByName() {
+		settings, _ := schema.ParseQueueConfig(domain.QueueRef{}, q.stream.Config) // an unreadable queue has no policy
+		q.record.Attributes.Apply(&settings)
+		if source := policy.SourceOf(v.project.ID, "", name, settings.SQS); source.Text != "" {
+			if all == nil {
+				all = make(map[string]policy.Source)
+			}
+			all[name] = source
+		}
+	}
+	return all
 }
 
 // VerifyChecksums is the part of Verify that needs no key.

@@ -32,6 +32,7 @@ type Queues struct {
 	CatchingUp func() bool // reports whether this node is still copying replicas
 
 	failed panics.Backoff // by project ID
+	owners ownerCache
 }
 
 const reportFailure = "failed to report queue statistics"
@@ -97,6 +98,12 @@ const liveRetries = 7
 
 // Stats implements ports.Stats.
 func (c *Queues) Stats(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueStats, error) {
+	queues, err := c.ownStats(ctx, project)
+	return c.withSharedSubscriptions(queues, func(owner tenancy.ProjectID) ownerStats { return c.owners.get(ctx, owner, c.ownStats) }), err
+}
+
+// ownStats asks all nodes for the statistics of a project's own queues and groups.
+func (c *Queues) ownStats(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueStats, error) {
 	parts, _, err := c.ask(ctx, liveTopic, project)
 	for i := 0; i < liveRetries && errors.Is(err, errNoResponse) && ctx.Err() == nil; i++ {
 		parts, _, err = c.ask(ctx, liveTopic, project)
@@ -195,5 +202,12 @@ func (c *Queues) Collect(ctx context.Context) (leader.Collected, error) {
 		}
 		one.Queues, one.Err = c.projectStats(ctx, one.ID, found)
 	})
+	own := make(map[tenancy.ProjectID]ownerStats, len(all.Projects))
+	for _, p := range all.Projects {
+		own[p.ID] = ownerStats{p.Queues, p.Err}
+	}
+	for i, p := range all.Projects {
+		all.Projects[i].Queues = c.withSharedSubscriptions(p.Queues, func(owner tenancy.ProjectID) ownerStats { return own[owner] })
+	}
 	return all, nil
 }

@@ -169,7 +169,7 @@ func (a twoAPIs) testLocateSNS() {
 	a.subscribeRaw(topic, "missing")
 	a.subscribeRaw(topic, "missing-too", "RedrivePolicy", redriveTo(topic, "undelivered"))
 	id := a.sns("Publish", "TopicArn", topic, "Message", "x").MessageID
-	l := a.awaitLocation(queue, id, "consumed: dead_lettered>undelivered delivered>copies delivered>delayed discarded filtered")
+	l := a.awaitLocation(queue, id, "consumed: dead_lettered+letter dead_lettered>undelivered delivered>copies delivered>delayed filtered")
 	a.awaitLocation(queue, early, "consumed: skipped skipped skipped skipped skipped")
 	want := map[string]string{copies: "stored: pending", delayed: "delayed: pending", dead: "stored: pending"}
 	for _, g := range l.Groups {

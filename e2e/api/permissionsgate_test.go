@@ -54,7 +54,7 @@ func newGate(a twoAPIs) *gate {
 	mine := a.create("mine")
 	hidden := a.create("elsewhere", "RedrivePolicy", a.policy("mine", 1))
 	hiddenARN := a.attribute("elsewhere", "QueueArn")
-	policy := fmt.Sprintf(`{"Statement":[{"Sid":"s","Condition":{"ArnEquals":{"aws:SourceArn":%q}}}]}`, hiddenARN)
+	policy := fmt.Sprintf(`{"Statement":[{"Sid":"s","Effect":"Allow","Condition":{"ArnEquals":{"aws:SourceArn":%q}}}]}`, hiddenARN)
 	secret := a.create("secret", "RedrivePolicy", a.policy("elsewhere", 1), "Policy", policy)
 	a.do("StartMessageMoveTask", "SourceArn", a.attribute("mine", "QueueArn"), "DestinationArn", hiddenARN)
 	a.endedTask(a.attribute("mine", "QueueArn"))

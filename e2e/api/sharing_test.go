@@ -25,7 +25,10 @@ type partners struct{ shop, analytics twoAPIs }
 
 func TestSharingBetweenProjects(t *testing.T) {
 	t.Parallel()
-	c := nodetest.Start(t, func(c *config.Config) { c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10 })
+	c := nodetest.Start(t, func(c *config.Config) {
+		c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10
+		c.Monitoring.SampleEvery = time.Second
+	})
 	subtests := concurrently(t)
 	defer subtests.wait()
 	run := func(name string, shopQuota, analyticsQuota int, test func(partners)) {
@@ -44,8 +47,14 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("the owner pays for storage", 1, 16, partners.testOwnerPays)
 	run("a subscription needs both sides", 16, 16, partners.testSubscription)
 	run("the topic's project subscribes a queue", 16, 16, partners.testOfferedSubscription)
-	run("a refusing subscriber cannot fill the topic's project", 8, 1, partners.testBacklogIsBounded)
-	run("nor a topic with max_bytes", 16, 16, partners.testTopicLimitIsNotFilled)
+	run("a missing grant suspends", 16, 16, partners.testMissingGrantSuspends)
+	run("a full subscriber cannot fill the topic's project", 2, 1, partners.testBacklogIsBounded)
+	run("only the excess of max_bytes is discarded", 16, 16, partners.testOnlyTheExcessOfMaxBytesIsDiscarded)
+	run("only the excess of the quota is discarded", 1, 16, partners.testOnlyTheExcessOfTheQuotaIsDiscarded)
+	run("nothing is discarded in vain", 16, 16, partners.testNothingIsDiscardedInVain)
+	run("deleting a topic ends its subscriptions", 16, 16, partners.testDeletedTopic)
+	run("a partner has its own limits", 16, 16, partners.testPartnerLimits)
+	run("conditions name the other project", 16, 16, partners.testGrantsByConditions)
 	run("a grant to read needs the consume permission", 16, 16, partners.testGrantsFollowTheData)
 	run("the subscriber recovers its dead letters", 16, 16, partners.testSharedDeadLetters)
 	run("a frozen subscriber loses nothing", 16, 16, partners.testFrozenSubscriber)
@@ -291,34 +300,19 @@ func (p partners) sharedEvents() (topic string) {
 
 func (p partners) testBacklogIsBounded() {
 	topic := p.sharedEvents()
-	for range 80 { // twice the shop's quota
-		p.shop.await("a publish", func() any {
-			return p.shop.snsResponse(p.shop.snsRequest("Publish", "TopicArn", topic, "Message", strings.Repeat("x", 200_000))).Code
-		}, "")
+	for range 32 { // more than both quotas
+		p.shop.publishWhenThereIsRoom(topic, strings.Repeat("x", 100_000))
 	}
 	p.awaitReason("events", "inbox", "the queue or its project is full")
 	got := p.analytics.sharedTopic("inbox")
-	if !got.Status.Failing || got.Status.Discarded == 0 || got.Backlog == 0 || got.Backlog+got.Status.Discarded+got.Status.Delivered != 80 {
+	if !got.Status.Failing || got.Status.Discarded == 0 || got.Backlog == 0 || got.Backlog+got.Status.Discarded+got.Status.Delivered != 32 {
 		p.shop.Errorf("want discarded and waiting messages, got a backlog of %d and %+v", got.Backlog, got.Status)
 	}
 	p.analytics.equal("the subscriber's quota holds", p.analytics.storedBytes() <= 1<<20, true)
 }
 
-func (p partners) testTopicLimitIsNotFilled() {
+func (p partners) testDeletedTopic() {
 	topic := p.sharedEvents()
-	p.shop.rest.Must(200, "PATCH", p.shop.pathOf("topic:events"), `{"max_bytes":1048576}`, nil)
-	p.analytics.do("DeleteQueue", "QueueUrl", "inbox")
-	for range 12 {
-		p.shop.await("a publish", func() any {
-			return p.shop.snsResponse(p.shop.snsRequest("Publish", "TopicArn", topic, "Message", strings.Repeat("x", 200_000))).Code
-		}, "")
-	}
-	p.shop.equal("nothing discarded", strings.Contains(p.shop.body(p.shop.pathOf("topic:events")+"/groups"), `"discarded":0`), false)
-
-	var plan struct{ Extra []struct{ Messages int } }
-	p.shop.rest.Must(200, "POST", "/definitions?dry_run=true&prune=plan&adopt=none", `{"owner":"o","topics":[{"name":"events"}]}`, &plan)
-	p.shop.equal("a reset of the policy loses messages", slices.ContainsFunc(plan.Extra, func(e struct{ Messages int }) bool { return e.Messages > 0 }), true)
-
 	p.shop.sns("DeleteTopic", "TopicArn", topic)
 	p.analytics.contains("the subscriber's trail", p.analytics.body("/audit"), `"field":"subscription of `+p.analytics.account()+`:inbox","to":"deleted"`)
 }

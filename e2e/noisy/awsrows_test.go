@@ -37,7 +37,7 @@ func (n *tenant) subscribe(topic, queue string, attributes ...string) request {
 }
 
 // jsonOfLength returns a policy document of exactly that many bytes.
-func jsonOfLength(n int) string { return `{"Id":"` + letters(n-9) + `"}` }
+func jsonOfLength(n int) string { return `{"Statement":[],"Id":"` + letters(n-24) + `"}` }
 
 func awsRows() []row { return append(sqsRows(), snsRows()...) }
 

@@ -180,6 +180,7 @@ type GroupStats struct {
 	Reason        string     `json:"reason"`
 	Since         *time.Time `json:"since"`
 	DeliveryState string     `json:"delivery_state,omitempty"`
+	SharedTopic   bool       `json:"shared_topic,omitempty"` // it is the queue's subscription to the topic of another project that Name gives
 	GroupFlow
 }
 

@@ -1,6 +1,9 @@
 package api
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 type QueueChange struct {
 	Description     *string `json:"description,omitzero"`
@@ -41,11 +44,14 @@ type Queue struct {
 	Keep            string  `json:"keep,omitempty"` // absent for the default
 	MaxBytes        int64   `json:"max_bytes,omitempty"`
 
-	SQS      map[string]string `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
+	Kind     string            `json:"kind,omitempty"`          // absent for a topic, and for a REST queue without SQS attributes
+	SQS      map[string]string `json:"sqs_attributes,omitzero"` // nil unless the queue is an SQS queue or has SQS attributes
 	SNS      map[string]string `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
 	Warnings []string          `json:"warnings,omitempty"`
 	Grants   []PolicyGrant     `json:"grants,omitempty"`
 	Sources  []Ref             `json:"sources,omitempty"`
+	// Suspensions is set in the response to a change of the policy.
+	Suspensions []Suspension `json:"subscription_changes,omitempty"`
 
 	// With include_sqs:
 	URL         string `json:"sqs_url,omitempty"`
@@ -53,6 +59,15 @@ type Queue struct {
 	DeadQueue   Ref    `json:"dead_letter_queue,omitzero"`
 	DeadSources []Ref  `json:"dead_letter_sources,omitempty"`
 }
+
+// The kinds of queues. Creation decides the kind.
+const (
+	KindREST = "rest"
+	KindSQS  = "sqs"
+)
+
+// IsSQS reports whether the queue is an SQS queue. Servers up to 0.8.0 report no kind.
+func (q Queue) IsSQS() bool { return q.Kind == KindSQS || q.Kind == "" && q.SQS != nil }
 
 func (q Queue) Retention() time.Duration { return time.Duration(q.Minutes) * time.Minute }
 
@@ -175,6 +190,28 @@ type PolicyGrant struct {
 	Active  bool     `json:"active"`
 }
 
+// Suspension is a subscription or target that a change of a policy suspends or resumes.
+type Suspension struct {
+	Subscription string `json:"subscription"`
+	Suspended    bool   `json:"suspended"`
+	Redirected   bool   `json:"redirected,omitzero"` // its messages go to its dead-letter queue, if that allows the topic
+	Backlog      int64  `json:"backlog"`
+}
+
+func (s Suspension) String() string {
+	messages := fmt.Sprintf("%d waiting messages", s.Backlog)
+	if s.Backlog == 1 {
+		messages = "1 waiting message"
+	}
+	switch {
+	case s.Redirected:
+		return fmt.Sprintf("suspend subscription %s, with %s; its dead-letter queue gets them if it allows the topic", s.Subscription, messages)
+	case s.Suspended:
+		return fmt.Sprintf("suspend subscription %s, and keep its %s", s.Subscription, messages)
+	}
+	return fmt.Sprintf("resume subscription %s, with %s", s.Subscription, messages)
+}
+
 // SharedTopicList lists the subscriptions of a queue to topics of other projects.
 type SharedTopicList struct {
 	Topics []SharedTopic `json:"topics"`
@@ -189,6 +226,7 @@ type SharedTopic struct {
 	Backlog         int64             `json:"backlog"`
 	Paused          bool              `json:"paused,omitzero"`
 	Revoked         bool              `json:"revoked,omitzero"`
+	Suspended       bool              `json:"suspended,omitzero"` // a grant of the topic or of the queue is missing
 	Status          *TargetStatus     `json:"status,omitzero"`
 }
 

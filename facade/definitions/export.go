@@ -58,14 +58,20 @@ func (f *File) addQueue(q *queueState) {
 		Name: q.Name, Mode: q.Mode, Description: api.UnlessZero(api.ValueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
 		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, MaxBytes: api.UnlessZero(q.MaxBytes),
 	}
-	if q.isSQS {
-		d.SQSAttributes = q.exportedAttributes()
-		d.SQSAttributes[sqsqueue.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))
-		delete(d.SQSAttributes, sqsqueue.RedrivePolicy)
-		delete(d.SQSAttributes, sqsqueue.FifoQueue)
-		delete(d.SQSAttributes, sqsqueue.MaxBytes)
+	attributes := q.exportedAttributes()
+	for _, name := range []string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.FifoQueue, sqsqueue.MaxBytes} {
+		delete(attributes, name)
+	}
+	if q.isSQS || q.Retention%time.Hour != 0 {
+		attributes[sqsqueue.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))
 	} else {
 		d.RetentionHours = new(int(q.Retention / time.Hour))
+	}
+	if len(attributes) > 0 {
+		d.SQSAttributes = attributes
+	}
+	if looksLikeSQS := len(attributes) > 0 || q.deadLetterQueue != "" || q.MaxConsumeCount > maxRESTConsumes; looksLikeSQS && !q.isSQS {
+		d.Kind = api.KindREST
 	}
 	if has := q.sqsGroup != nil; has != q.isSQS || q.isSQS && q.sqsGroup.Name != sqsGroupName {
 		d.SQSGroup = &has

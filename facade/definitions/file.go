@@ -39,6 +39,7 @@ type Queue struct {
 	position
 	Name            string              `json:"name"`
 	External        bool                `json:"external,omitempty"` // the file only adds groups to it
+	Kind            string              `json:"kind,omitempty"`     // rest or sqs; by default, the other fields decide
 	Mode            domain.Mode         `json:"queue_mode,omitempty"`
 	Description     *string             `json:"description,omitempty"`
 	RetentionHours  *int                `json:"retention_hours,omitempty"`

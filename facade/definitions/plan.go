@@ -62,6 +62,7 @@ type plan struct {
 	Project
 	state
 	problems
+	ctx      context.Context // of the planning; steps have their own
 	items    []*item
 	warnings warnings
 	// references plan the links between objects, once all queues are known.
@@ -144,7 +145,7 @@ func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, 
 		watched[a.Queue] = true
 	}
 	p := &plan{
-		Project: project, problems: none, warnings: warnings{texts: slices.Clone(f.warnings)}, owner: f.Owner, adopt: o.Adopt, prune: o.Prune != "",
+		Project: project, ctx: ctx, problems: none, warnings: warnings{texts: slices.Clone(f.warnings)}, owner: f.Owner, adopt: o.Adopt, prune: o.Prune != "",
 		filters: make(map[string]error), newAlarms: make(map[string]int),
 		named: make(map[*domain.Group]*domain.Routing), namedAlarms: make(map[alarm.ID]bool), needed: make(map[string]string),
 	}

@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"context"
 	"slices"
 
 	"dms/mapping/domain"
@@ -16,13 +15,28 @@ func (it *item) acceptPolicy(field string, next map[string]string, changes bool)
 	if it.Action == Create {
 		old = nil
 	}
-	if it.check(field, p.Service.AcceptPolicy(context.Background(), domain.QueueRef{Project: p.ID}, q.Name, old, next)) {
+	if it.check(field, p.Service.AcceptPolicy(p.ctx, domain.QueueRef{Project: p.ID}, q.Name, old, next)) {
 		if !changes && old != nil {
 			next = old
 		}
 		for _, warning := range p.Service.PolicyWarnings(p.ID, q.Name, next) {
 			it.warn("%s", warning)
 		}
+		if changes && it.Action != Create {
+			it.noteSuspensions(next)
+		}
+	}
+}
+
+// noteSuspensions lists the subscriptions that the policy among the planned stored attributes suspends or resumes.
+func (it *item) noteSuspensions(next map[string]string) {
+	p, q := it.plan, it.queue
+	all, err := p.Service.SubscriptionChanges(p.ctx, p.Call, q.Queue, q.SQS, next)
+	if err != nil {
+		it.warn("the subscriptions that its policy affects cannot be listed: %s", reason(err))
+	}
+	for _, change := range all {
+		it.note("%s", change)
 	}
 }
 

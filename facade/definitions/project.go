@@ -33,6 +33,7 @@ type queueState struct {
 	domain.Queue
 	attributes sqsqueue.Attributes
 	isSQS      bool
+	becomesSQS bool // the file describes it as an SQS queue
 	groups     []*domain.Group
 	sqsGroup   *domain.Group // one of groups, or nil
 	tags       sqsqueue.Tags
@@ -74,7 +75,7 @@ func (p Project) read(ctx context.Context, needed func(name string) bool) (s sta
 			return s, cmp.Or[error](err, &errcode.Error{Code: errcode.Unavailable})
 		}
 		q := &queueState{Queue: c.Queue, tags: sqsqueue.Tags{}, unreadable: c.Unreadable}
-		q.attributes, q.isSQS = sqsqueue.Settings(q.Queue), sqsqueue.Configured(q.Queue)
+		q.attributes, q.isSQS = sqsqueue.Settings(q.Queue), sqsqueue.IsSQS(q.Queue)
 		for _, g := range c.Groups {
 			if q.groups = append(q.groups, &g); g.Ref.Group == c.SQSGroup {
 				q.sqsGroup = &g

@@ -31,6 +31,9 @@ type wantedQueue struct {
 }
 
 func (w wantedQueue) isSQS() bool {
+	if w.Kind != "" {
+		return w.Kind == api.KindSQS
+	}
 	return w.SQSAttributes != nil || w.DeadLetterQueue != "" || strings.HasSuffix(w.Name, sqsqueue.FIFO)
 }
 
@@ -58,7 +61,9 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 			it.createQueue(w)
 		} else {
 			stored = it.queue.attributes
+			it.keepKind(&w)
 		}
+		it.queue.becomesSQS = w.isSQS()
 		it.check("sqs_attributes", p.Encryption.Check(ctx, stored, w.SQSAttributes))
 		it.queue.named, p.comparisons = true, append(p.comparisons, func() { it.compareQueue(w) })
 		it.updateQueue(w)
@@ -73,9 +78,23 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 	}
 }
 
+// keepKind keeps a definition that only adds an access policy from describing an existing REST queue as an SQS queue.
+func (it *item) keepKind(w *wantedQueue) {
+	_, hasPolicy := w.SQSAttributes[sqsqueue.Policy]
+	switch onlyPolicy := hasPolicy && len(w.SQSAttributes) == 1 && w.DeadLetterQueue == ""; {
+	case it.queue.isSQS && w.Kind == api.KindREST:
+		it.keeps("kind", api.KindSQS, immutable)
+	case !it.queue.isSQS && w.Kind == "" && onlyPolicy:
+		w.Kind = api.KindREST
+	}
+}
+
 // normalize validates the fields that do not depend on stored state.
 func (it *item) normalize(d Queue) wantedQueue {
 	w := wantedQueue{Queue: d}
+	if w.Kind != "" && w.Kind != api.KindREST && w.Kind != api.KindSQS {
+		it.reject(`kind must be "rest" or "sqs"`)
+	}
 	if w.Mode != "" && w.Mode != domain.Normal && w.Mode != domain.FIFO {
 		it.reject("queue_mode must be NORMAL or FIFO")
 		w.Mode = ""
@@ -118,7 +137,7 @@ func (it *item) normalize(d Queue) wantedQueue {
 // createQueue plans a new queue. Settings that it cannot have from the start are then planned as updates.
 func (it *item) createQueue(w wantedQueue) {
 	q := domain.NewQueue{Name: w.Name, Mode: cmp.Or(w.Mode, domain.Normal), Description: w.Description, KeepFor: domain.Retention}
-	fifoName := strings.HasSuffix(w.Name, sqsqueue.FIFO)
+	fifoName := strings.HasSuffix(w.Name, sqsqueue.FIFO) && w.isSQS()
 	if fifoName {
 		q.Mode = cmp.Or(w.Mode, domain.FIFO)
 	}
@@ -143,7 +162,7 @@ func (it *item) addQueue(q domain.NewQueue) {
 	p := it.plan
 	q.Owner = p.owner
 	it.Action, it.queue = Create, &queueState{Queue: domain.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqsqueue.Tags{}}
-	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.Configured(it.queue.Queue)
+	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.IsSQS(it.queue.Queue)
 	p.queues[q.Name] = it.queue
 	it.do(putQueues, func(ctx context.Context) error {
 		if err := p.Service.AcceptPolicy(ctx, domain.QueueRef{Project: p.ID}, q.Name, nil, q.SQS); err != nil {
@@ -189,7 +208,7 @@ func (it *item) updateQueue(w wantedQueue) {
 		other.Retention = &retention
 	}
 	limit := maxRESTConsumes
-	if q.isSQS || w.isSQS() {
+	if q.isSQS || w.isSQS() || w.Kind != "" {
 		limit = maxSQSConsumes
 	}
 	switch count := api.ValueOr(w.MaxConsumeCount, q.MaxConsumeCount); {

@@ -46,6 +46,9 @@ func (f fields) resetAttributes(names []string, stored, given map[string]string)
 			removed[name] = ""
 		}
 	}
+	if _, removesPolicy := removed[sqsqueue.Policy]; removesPolicy {
+		f.noteSuspensions(nil)
+	}
 	return removed
 }
 
@@ -175,15 +178,9 @@ func (it *item) compareTopic(d Topic) {
 	if d.External || it.Action == Create {
 		return
 	}
-	f, stored, listed := it.queueFields(), snstopic.TopicOf(it.queue.NewQueue), len(it.plan.extras)
+	f, stored := it.queueFields(), snstopic.TopicOf(it.queue.NewQueue)
 	if removed := f.resetAttributes(stored.Differences(snstopic.Topic{}), stored.Attributes, d.Attributes); len(removed) > 0 {
 		it.changeTopic(resetFields, slices.Collect(maps.Keys(removed)), removed, false)
-	}
-	granted := slices.ContainsFunc(it.queue.groups, func(g *domain.Group) bool { return g.Routing.Target != nil && g.Routing.Target.Subscriber != "" })
-	for _, e := range it.plan.extras[listed:] {
-		if granted && e.Field == sqsqueue.Policy { // without their grant, the backlogs of other projects are discarded
-			e.holder.QueueRef = it.queue.Ref
-		}
 	}
 	f.compareTags(d.Tags)
 }

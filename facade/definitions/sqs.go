@@ -111,7 +111,7 @@ func (it *item) updateAttributes(w wantedQueue) {
 		it.keeps(sqsqueue.DeduplicationScope, old.All(nil)[sqsqueue.DeduplicationScope], immutable+", so no SQS attribute is changed")
 		return
 	}
-	if w.SQSAttributes[sqsqueue.Policy] != "" {
+	if _, given := w.SQSAttributes[sqsqueue.Policy]; given {
 		it.acceptPolicy("sqs_attributes", maps.Clone(next), differs(sqsqueue.Policy))
 	}
 	var changed []string
@@ -120,8 +120,10 @@ func (it *item) updateAttributes(w wantedQueue) {
 			changed = append(changed, name)
 		}
 	}
-	// A new REST queue stores even the default values. That marks it as configured, so that it is exported in the same form.
-	if q.attributes = next; len(changed) > 0 || it.Action == Create && w.isSQS() && !q.isSQS {
+	// A new REST queue stores even the default values, so that it is exported in the same form.
+	storesDefaults := it.Action == Create && !q.isSQS && (w.isSQS() || len(w.SQSAttributes) > 0)
+	becomesSQS := w.Kind == api.KindSQS && !q.isSQS && changes(it, "kind", api.KindREST, api.KindSQS)
+	if q.attributes = next; len(changed) > 0 || storesDefaults || becomesSQS {
 		wanted := maps.Clone(w.SQSAttributes)
 		if !slices.Contains(changed, sqsqueue.Policy) { // a routine deployment does not set it again
 			delete(wanted, sqsqueue.Policy)
@@ -185,6 +187,9 @@ func (it *item) sqsStep(wanted sqsqueue.Attributes, complete func(*domain.SQSCha
 			change, err := sqsqueue.Change(q, wanted, time.Now())
 			if _, given := wanted[sqsqueue.Policy]; given && err == nil {
 				err = it.plan.Service.AcceptPolicy(ctx, it.queue.Ref, q.Name, stored, change.Attributes)
+			}
+			if err == nil && it.queue.becomesSQS {
+				delete(change.Attributes, sqsqueue.RESTKind)
 			}
 			if err == nil {
 				complete(&change)

@@ -92,7 +92,7 @@ func (it *item) updateTopic(d Topic) {
 	}
 	next, err := old.With(d.Attributes)
 	changed := old.Differences(next)
-	if err == nil && d.Attributes[sqsqueue.Policy] != "" {
+	if _, given := d.Attributes[sqsqueue.Policy]; given && err == nil {
 		it.acceptPolicy("attributes", next.Stored(nil), slices.Contains(changed, sqsqueue.Policy))
 	}
 	if !it.check("attributes", err) || len(changed) == 0 {

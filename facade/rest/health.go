@@ -54,9 +54,10 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 	status := sample.StatusOf(latest, g)
 	e := api.GroupStats{
 		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
-		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + q.Scheduled,
+		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + g.Source(q).Scheduled,
 		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
 		DeliveryState: deliveryState(g.Paused, g.Throttled), GroupFlow: newGroupFlow(sample.Assess(now, q, g, latest), latest),
+		SharedTopic: g.SharedTopic != nil,
 	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n

@@ -8,6 +8,7 @@ import (
 	"dms/facade/middleware"
 	"dms/facade/service"
 	"dms/facade/service/sqsqueue"
+	"dms/mapping/domain"
 	"dms/mapping/policy"
 	"dms/tenancy"
 )
@@ -53,4 +54,26 @@ func parsePolicyTest(req api.PolicyTest) (t service.PolicyTest, err error) {
 		t.Roles = append(t.Roles, role)
 	}
 	return t, nil
+}
+
+// changeAttributes runs a change of the call's queue or topic, and responds with it. If the policy is among the changed attributes, the
+// response lists the subscriptions that it has suspended or resumed.
+func (a *Adapter) changeAttributes(c *middleware.Call, changed map[string]string, change func() error, describe func(domain.Queue) api.Queue) error {
+	var suspensions []api.Suspension
+	if text, setsPolicy := changed[sqsqueue.Policy]; setsPolicy { // first, because a resumed subscription loses its backlog at once
+		var err error
+		if suspensions, err = a.svc.PreviewPolicy(c, text); err != nil {
+			a.Log.WarnContext(c.Context(), "failed to list the subscriptions that a policy affects; setting it anyway", "err", err)
+		}
+	}
+	if err := change(); err != nil {
+		return err
+	}
+	q, err := a.Broker.Queue(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	item := describe(q)
+	item.Suspensions = suspensions
+	return c.JSON(http.StatusOK, item)
 }

@@ -221,6 +221,10 @@ func (a *Adapter) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters b
 		stored := sqsqueue.Attributes(snstopic.TopicOf(q.NewQueue).Attributes)
 		item.SNS, item.Warnings = a.Encryption.Effective(stored), stored.Warnings(a.Encryption)
 	} else if sqsqueue.Configured(q) {
+		item.Kind = api.KindREST
+		if sqsqueue.IsSQS(q) {
+			item.Kind = api.KindSQS
+		}
 		stored := sqsqueue.Settings(q)
 		item.SQS, item.Warnings = a.Encryption.Effective(stored), stored.Warnings(a.Encryption)
 	}

@@ -68,7 +68,7 @@ func (a *Adapter) checkForSQS(c *middleware.Call, req sendRequest) error {
 		return nil
 	}
 	q, sqsGroup, err := a.Broker.SQSQueue(c.Context(), c.Queue)
-	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.Configured(q) {
+	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.IsSQS(q) {
 		return err
 	}
 	if invalid, ok := errors.AsType[*awserr.Error](req.notSQS); ok {

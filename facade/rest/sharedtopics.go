@@ -21,7 +21,13 @@ func (a *Adapter) listSharedTopics(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	topics := convert(all, func(t service.SharedTopic) api.SharedTopic { return a.newSharedTopic(c, t) })
+	policy := a.svc.ListedPolicy(c, q)
+	topics := convert(all, func(t service.SharedTopic) api.SharedTopic {
+		item := a.newSharedTopic(c, t)
+		waitsForQueue := !t.Unavailable && t.Group.Routing.Target.DeadLetter.Name == "" && !policy.AdmitsTopic(t.ARN.Account, t.ARN.Topic, a.Now())
+		item.Suspended = t.Revoked || waitsForQueue
+		return item
+	})
 	return c.JSON(http.StatusOK, api.SharedTopicList{Topics: topics})
 }
 

@@ -32,14 +32,10 @@ func (a *Adapter) updateSQSAttributes(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.svc.UpdateSQSQueue(c, func(sqsqueue.Attributes) (sqsqueue.Attributes, error) { return changed, nil }); err != nil {
-		return err
+	change := func() error {
+		return a.svc.UpdateSQSQueue(c, func(sqsqueue.Attributes) (sqsqueue.Attributes, error) { return changed, nil })
 	}
-	q, err := a.Broker.Queue(c.Context(), c.Queue)
-	if err != nil {
-		return err
-	}
-	return c.JSON(http.StatusOK, a.newQueueItem(c, q, true))
+	return a.changeAttributes(c, changed, change, func(q domain.Queue) api.Queue { return a.newQueueItem(c, q, true) })
 }
 
 func parseAttributesChange(body []byte) (map[string]string, error) {

@@ -75,10 +75,10 @@ func (a *Adapter) updateTopic(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.svc.UpdateTopic(c, func(snstopic.Topic) (map[string]string, error) { return changed, nil }); err != nil {
-		return err
+	change := func() error {
+		return a.svc.UpdateTopic(c, func(snstopic.Topic) (map[string]string, error) { return changed, nil })
 	}
-	return a.showTopic(c)
+	return a.changeAttributes(c, changed, change, func(q domain.Queue) api.Queue { return a.newTopicItem(c, q) })
 }
 
 func (a *Adapter) listSubscriptions(c *middleware.Call) error {

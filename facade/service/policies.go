@@ -69,6 +69,9 @@ func (s *Service) AcceptPolicy(ctx context.Context, ref domain.QueueRef, name st
 	if !s.enforcesPolicies() || next == nil {
 		return nil
 	}
+	if after != nil && strings.Contains(after.Text, ":"+hiddenName) {
+		return awserr.Errorf(awserr.InvalidAttributeValue, "Invalid value for the parameter Policy. Reason: %s stands for a name that the key which read the policy may not see.", hiddenName)
+	}
 	caller, known := tenancy.FromContext(ctx)
 	mayConsume := !known || caller.CanOnNamed(tenancy.Consume, project, string(ref.Queue), func() string { return name })
 	var accounts []string

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -110,8 +109,7 @@ func (s *Service) revoked(ctx context.Context, g domain.Group) (bool, error) {
 		return false, nil
 	}
 	p, err := s.Broker.Policy(ctx, g.Ref.QueueRef, false)
-	r, invalid := policy.SubscriberRequest(g.Routing.Target.Subscriber, s.Now())
-	return !p.Evaluate(&r).Allowed, cmp.Or(err, invalid)
+	return p.Suspends(g.Routing.Target, s.Now()), err
 }
 
 // indexOfQueue finds the subscription of the caller's queue among the groups of another project's topic.

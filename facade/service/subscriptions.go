@@ -45,8 +45,6 @@ func (s *Service) Subscribe(c *middleware.Call, in NewSubscription) (g domain.Gr
 			return g, err
 		}
 		switch i := slices.IndexFunc(groups, func(g domain.Group) bool { return g.Name == name }); {
-		case i < 0 && c.Shared() && len(groups) >= domain.MaxSharedSubscriptions:
-			return g, errcode.Errorf(errcode.TooManyGroups, "a project can have at most %d subscriptions to a topic of another project", domain.MaxSharedSubscriptions)
 		case i < 0:
 			g, err = s.AddSubscription(c.Context(), c.Queue, domain.NewGroup{Name: name, Owner: in.Owner, Routing: domain.Routing{Target: target}})
 		case in.Exclusive:

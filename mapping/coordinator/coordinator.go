@@ -22,6 +22,7 @@ type Coordinator struct {
 	s             *Manager
 	Q             *store.Queue
 	mover         *delay.Mover    // has its own lock
+	shedPlan      shedPlan        // for the queue's max_bytes; has its own lock
 	base          context.Context // ends with the coordinator; nil in an OfflineState
 	stop          context.CancelCauseFunc
 	releaseStream func()        // allows the queue to hibernate

@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/forward"
+	"dms/mapping/groupstate"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -24,13 +25,15 @@ const (
 	forwardLease = 10 * time.Minute
 
 	maxRetryPause = 5 * time.Second
+	// minRefusedPause is the shortest pause after another project has refused a batch.
+	minRefusedPause = time.Second
 	// maxIdlePause is the polling interval while all remaining messages are delayed or being dead-lettered.
 	maxIdlePause = 500 * time.Millisecond
 	// maxReadWait keeps an unavailable source from holding the slots of other targets.
 	maxReadWait = time.Second
 )
 
-// forwarder delivers a group's messages to its target. Coordinator.mu guards running, status, failures and load. Unless a method says
+// forwarder delivers a group's messages to its target. Coordinator.mu guards the fields from running to sheddable. Unless a method says
 // otherwise, its caller does not hold that lock.
 type forwarder struct {
 	g        *servedGroup
@@ -40,6 +43,10 @@ type forwarder struct {
 	status   domain.TargetStatus
 	failures failureRun
 	load     forwardLoad
+
+	// refused means that another project has refused the latest batch. sheddable is then the result of Coordinator.sheddable.
+	refused   bool
+	sheddable groupstate.SeqRanges
 
 	arrived, reconfigured chan struct{} // end a pause
 
@@ -130,7 +137,7 @@ func (f *forwarder) run() {
 			f.pause(quotaRetryPause, nil)
 		case err != nil:
 			failures++
-			f.pause(f.retryPause(failures, failing.Next()), nil)
+			f.pauseAfterFailure(failures, failing.Next())
 		case leased:
 			failing.Reset()
 			idle.Reset()
@@ -162,6 +169,24 @@ func (f *forwarder) pause(d time.Duration, orUntil <-chan struct{}) {
 	select {
 	case <-time.After(d):
 	case <-orUntil:
+	case <-f.reconfigured:
+	case <-f.ctx.Done():
+	}
+}
+
+// pauseAfterFailure waits for the next attempt. New messages shorten the default pause of a refused subscription, because each
+// attempt also checks whether its backlog fills the topic or the project.
+func (f *forwarder) pauseAfterFailure(failures int, byDefault time.Duration) {
+	var refused bool
+	f.g.h.locked(func() { refused = f.refused })
+	wait := f.retryPause(failures, byDefault)
+	if !refused || wait != byDefault || wait <= minRefusedPause {
+		f.pause(wait, nil)
+		return
+	}
+	select {
+	case <-time.After(minRefusedPause):
+		f.pause(wait-minRefusedPause, f.arrived)
 	case <-f.reconfigured:
 	case <-f.ctx.Done():
 	}
@@ -220,7 +245,16 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 	if err := f.g.h.s.slots.SignBatch(f.ctx, s, b, r.topic); err != nil {
 		return err
 	}
-	return f.target.Deliver(f.ctx, b, s, r.Target)
+	if err := f.target.Deliver(f.ctx, b, s, r.Target); b.Refusal == nil {
+		return err
+	}
+	if err := f.shed(b); err != nil && f.ctx.Err() == nil {
+		f.g.h.s.Store.LimitedLog.Warn(f.ctx, "failed to measure a backlog for another project; keeping it", store.ErrAttr(err))
+	}
+	if slices.Contains(b.Results, forward.Undelivered) {
+		return b.Refusal
+	}
+	return nil // the next batch need not wait
 }
 
 // awaitRead keeps a read that has outlasted its poll within the forwarder's slot. It reports whether messages are cached.
@@ -331,8 +365,12 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	h, now := f.g.h, time.Now()
 	h.mu.Lock()
 	defer h.unlock()
-	if b != nil && err == nil {
+	switch {
+	case b == nil:
+	case b.Refusal != nil:
 		err = b.Refusal
+	case slices.Contains(b.Results, forward.Delivered), slices.Contains(b.Results, forward.Redirected):
+		f.refused, f.sheddable = false, nil
 	}
 	switch {
 	case b == nil: // the target was not tried

@@ -34,8 +34,10 @@ type Manager struct {
 	deadLettering *semaphore.Weighted // see deadLetterBytes
 	pushShare     push.Share          // of Node.pushSlots
 	rendering     *semaphore.Weighted // see renderRequest
+	shedPlan      shedPlan            // for the project's quota
 	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
 	ensureCoordinator func(domain.QueueID, uint64)
+	reportTargets     func(context.Context, *store.Queue) RouteReport // ReportTargets, for the same reason
 
 	// mu guards the three maps, but not their values. No other lock is taken under it; see Coordinator.mu for the order.
 	mu      sync.Mutex
@@ -49,7 +51,7 @@ func New(n *Node, p *store.Project) *Manager {
 	s.ending = make(map[domain.QueueID]*Coordinator)
 	s.Store.Dropped = s.queueDropped
 	s.confirmer.s = s
-	s.ensureCoordinator = s.startIfNeeded
+	s.ensureCoordinator, s.reportTargets = s.startIfNeeded, s.ReportTargets
 	s.slots = forward.NewSlots(n.forwarding, p.Memory)
 	s.creating = n.creating.Share()
 	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -22,6 +23,8 @@ type syncRequest struct {
 type RouteReport struct {
 	Targets map[domain.GroupID]TargetReport `json:"targets"`
 	Removed uint64                          `json:"removed"` // see RetainedRange
+	// Sheddable are the messages that only refused subscriptions of other projects may still need; see shed.go.
+	Sheddable groupstate.SeqRanges `json:"sheddable,omitempty"`
 
 	FilterFailures map[domain.GroupID]domain.FilterFailure `json:"filter_failures,omitempty"`
 	Throttled      map[domain.GroupID]domain.Throttle      `json:"throttled,omitempty"`
@@ -141,6 +144,9 @@ func (h *Coordinator) routeReport(last uint64) RouteReport {
 		if f := g.forwarder; f != nil {
 			behind := g.buffer(domain.Live).Floor() < last || g.hasRedriven && g.buffer(domain.Redriven).mayHaveUnsettled()
 			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !g.paused()}
+			if !g.paused() {
+				report.Sheddable = report.Sheddable.Union(f.sheddable)
+			}
 		}
 	}
 	return report

@@ -24,6 +24,8 @@ type QueueStats struct {
 	Groups    []GroupStats
 	Complete  bool // Groups has every group of the queue
 	Unknown   bool // nothing but Ref is known: the queue has no leader at this moment
+
+	SharedTopics []SharedTopicRef
 }
 
 // GroupStats is the state of a consumer group at one moment.
@@ -53,6 +55,12 @@ type GroupStats struct {
 	NeedsSecret  bool      // an HTTP target whose secret or Authorization value cannot be opened
 	FailingSince time.Time // zero unless every attempt to deliver to the target fails
 
+	// For a subscription across projects:
+	Subscriber  Destination
+	Redirects   bool        // it has a dead-letter queue
+	Suspended   bool        // a grant is missing, so its messages wait
+	SharedTopic *QueueStats // without its groups; set where the subscribed queue lists the subscription
+
 	Paused    bool      // by its delivery policy
 	PausedAt  time.Time // start of the pause; zero if unknown
 	Throttled Throttle
@@ -70,7 +78,7 @@ const (
 	OutcomeAcknowledged Outcome = "acknowledged"  // by a consumer, or delivered to the group's target
 	OutcomeDeadLettered Outcome = "dead_lettered" // to the group's dead letters or a dead-letter queue
 	OutcomeFiltered     Outcome = "filtered"      // by the group's filter, filter policy or tags
-	OutcomeDiscarded    Outcome = "discarded"     // by a subscription without a usable queue
+	OutcomeDiscarded    Outcome = "discarded"     // from another project's backlog in a nearly full project or topic
 	OutcomeSkipped      Outcome = "skipped"       // or purged, or missed by an unconfirmed subscription
 	OutcomeExpired      Outcome = "expired"       // read or not
 	OutcomeUnknown      Outcome = "unknown"       // not recorded, for example by an earlier version

@@ -15,11 +15,15 @@ const TopicPrefix = "topic:"
 // Limits of topics, filters and targets.
 const (
 	MaxFilterPolicy = 16 << 10  // bytes of a subscription's filter policy
-	MaxRoutingBytes = 256 << 10 // of all groups of a queue, as stored
+	MaxRoutingBytes = 256 << 10 // of a queue's groups as stored, except the subscriptions that other projects have created
 	maxTopicName    = 256
 
-	MaxSharedTopics        = 100 // of other projects that one queue lists
-	MaxSharedSubscriptions = 10  // that one project can create on a topic of another
+	MaxSharedTopics        = 100  // of one other project that a queue lists
+	MaxAllSharedTopics     = 1000 // of all other projects
+	MaxSharedSubscriptions = 10   // that one project can create on a topic of another
+
+	MaxPartnerRoutingBytes = 64 << 10  // of those subscriptions, as stored
+	MaxSharedRoutingBytes  = 512 << 10 // of those of all other projects
 )
 
 func (q NewQueue) IsTopic() bool { return strings.HasPrefix(q.Name, TopicPrefix) }
@@ -104,7 +108,7 @@ type TargetStatus struct {
 	LastError    string    `json:"LastError"`    // never contains message content
 	Delivered    int64     `json:"Delivered"`
 	Filtered     int64     `json:"Filtered"`     // did not match
-	Discarded    int64     `json:"Discarded"`    // by a subscription without a usable queue
+	Discarded    int64     `json:"Discarded"`    // see OutcomeDiscarded
 	DeadLettered int64     `json:"DeadLettered"` // to the group's dead letters or a subscription's dead-letter queue
 
 	// For HTTP targets only.

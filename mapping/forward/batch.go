@@ -8,6 +8,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
 	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -19,7 +20,7 @@ const (
 	Filtered                    // it does not match the filter
 	Undeliverable               // it becomes a dead letter of the group
 	Redirected                  // the subscription's dead-letter queue has it
-	Discarded                   // the subscription has no usable queue, is revoked, or has too large a backlog
+	Discarded                   // it waited for another project, and its own project or topic was nearly full
 )
 
 // Outcome returns the outcome with which a message is settled. It does not apply to Undelivered and Undeliverable.
@@ -38,7 +39,7 @@ type Batch struct {
 	Reasons       []string       // why a message did not reach the target; never contains message content
 	TargetMissing bool           // the target queue does not exist
 	Destination   domain.QueueID // the queue in which copies were stored, unless it is in another project
-	Refusal       error          // why the target takes no messages, if the batch was discarded instead of waiting
+	Refusal       *errcode.Error // why another project takes none of the remaining messages
 
 	letter *schema.DeadLetter    // the facts of the only message, if an HTTP target has given up on it
 	signed []domain.Subscription // renders each message after SignBatch; nil for unsigned copies
@@ -69,6 +70,23 @@ func (b *Batch) reject(i int, reason string) { b.Results[i], b.Reasons[i] = Unde
 func (b *Batch) rejectRemaining() {
 	for i := range b.remaining {
 		b.Results[i] = Undeliverable
+	}
+}
+
+// refuse lets the Undelivered messages wait for another project, and returns the error that both projects see.
+func (b *Batch) refuse(reason string) error {
+	b.Refusal = errcode.Errorf(errcode.Unavailable, "%s", reason)
+	return b.Refusal
+}
+
+// Discard gives up the refused messages up to sequence last. limit names the limit that is nearly reached.
+func (b *Batch) Discard(last uint64, limit string) {
+	reason := b.Refusal.Message + "; the oldest messages are discarded while more than 90% of " + limit + " is used"
+	for i, m := range b.remaining {
+		if m.Seq <= last {
+			b.Results[i], b.Reasons[i] = Discarded, reason
+			b.Refusal.Message = reason
+		}
 	}
 }
 

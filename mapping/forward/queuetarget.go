@@ -71,11 +71,6 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 	if err := t.CheckSource(ctx); err != nil {
 		return err
 	}
-	defer func() {
-		if errors.Is(err, store.ErrQueueFull) && t.Source.IsTopic() {
-			err = t.shed(ctx, b, reasonFull)
-		}
-	}()
 	if t.queue != nil && t.resolved == target.Queue {
 		if err := t.deliver(ctx, b, s, target); !store.Has(err, errcode.QueueNotFound) {
 			return err
@@ -152,7 +147,7 @@ func (t *QueueTarget) resolve(ctx context.Context, target *domain.GroupTarget, d
 	return q, nil
 }
 
-// divert handles the messages for a missing queue. An abandoned subscription must not fill the project with dead letters.
+// divert moves the messages for a missing queue to the subscription's dead-letter queue, or else makes them dead letters of the group.
 func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
 	b.TargetMissing = true
 	fallback, err := t.resolve(ctx, target, target.DeadLetter)
@@ -160,14 +155,10 @@ func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *
 		return err
 	}
 	for i := range b.remaining {
-		switch b.Reasons[i] = reasonNoTarget; {
-		case !target.IsSubscription():
-			b.Results[i] = Undeliverable
-		case fallback == nil:
-			b.Results[i] = Discarded
-		}
+		b.Reasons[i] = reasonNoTarget
 	}
 	if fallback == nil {
+		b.rejectRemaining()
 		return nil
 	}
 	admitted, err := t.admit(ctx, b, fallback)

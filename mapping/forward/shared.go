@@ -3,7 +3,6 @@ package forward
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"dms/mapping/domain"
@@ -25,7 +24,7 @@ const (
 	reasonNotShared = "the queue does not exist, or its policy does not allow this topic"
 	reasonFull      = "the queue or its project is full"
 	reasonFrozen    = "the queue's project is frozen or has moved"
-	reasonRevoked   = "the topic's policy no longer allows the subscription"
+	reasonRevoked   = "the topic's policy no longer allows the subscription, so its messages wait"
 	reasonInactive  = "the topic's grant is not in effect for this subscription: set the topic's policy again, or subscribe again"
 )
 
@@ -34,13 +33,8 @@ func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, t
 	switch reason, err := t.checkSubscriber(ctx, target); {
 	case err != nil:
 		return err
-	case reason == reasonRevoked:
-		for i := range b.remaining {
-			b.Results[i], b.Reasons[i] = Discarded, reason
-		}
-		return nil
 	case reason != "":
-		return t.shed(ctx, b, reason)
+		return b.refuse(reason)
 	}
 	err := t.storeShared(ctx, b, s, target, target.Queue, Delivered)
 	if missing := store.Has(err, errcode.QueueNotFound); (missing || isFull(err)) && target.DeadLetter.Project != "" {
@@ -57,11 +51,13 @@ func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, t
 	case err == nil:
 		return nil
 	case store.Has(err, errcode.QueueNotFound):
-		return t.shed(ctx, b, reasonNotShared)
-	case store.Has(err, errcode.QuotaExceeded), errors.Is(err, store.ErrQueueFull):
-		return t.shed(ctx, b, reasonFull)
+		return b.refuse(reasonNotShared)
+	case store.Has(err, errcode.QuotaExceeded):
+		return b.refuse(reasonFull)
+	case errors.Is(err, store.ErrQueueFull): // no measurement has confirmed it
+		return errcode.Errorf(errcode.Unavailable, "%s", reasonFull)
 	case errors.Is(err, tenancy.ErrFrozen):
-		return t.shed(ctx, b, reasonFrozen)
+		return b.refuse(reasonFrozen)
 	}
 	return errcode.Wrap(errcode.Unavailable, err) // which hides the other project's message
 }
@@ -119,35 +115,4 @@ func markDeadLetterQueue(ctx context.Context, p *store.Project, q *store.Queue) 
 		})
 	}
 	return err
-}
-
-// shed lets the remaining messages wait for a subscriber that refuses them for the given reason, and returns the error to show. So that
-// they cannot fill the topic's project, it discards the oldest while the backlog is larger than the project's free quota, or than
-// half of the topic's max_bytes.
-func (t *QueueTarget) shed(ctx context.Context, b *Batch, reason string) error {
-	refusal := errcode.Errorf(errcode.Unavailable, "%s", reason)
-	limit, err := t.Project.Quota.BacklogLimit(ctx)
-	if err != nil || b.Kind != domain.Live {
-		return refusal
-	}
-	info, err := t.Project.PresentInfo(ctx, t.Source.Ref.Queue)
-	if err != nil {
-		return refusal
-	}
-	exceeded := "the free quota of the topic's project"
-	if maxBytes, _ := t.Project.MaxBytes(ctx, t.Source); maxBytes > 0 && maxBytes/2 < limit { // after an error, the quota still applies
-		limit, exceeded = maxBytes/2, "half of the topic's max_bytes"
-	}
-	meanSize := info.State.Bytes / max(info.State.Msgs, 1)
-	for i, m := range b.remaining {
-		if m.Seq <= info.State.LastSeq && int64((info.State.LastSeq-m.Seq+1)*meanSize) > limit {
-			b.Results[i], b.Reasons[i] = Discarded, reason
-			refusal.Message = reason + "; the oldest messages are discarded, because the backlog exceeds " + exceeded
-		}
-	}
-	if slices.Contains(b.Results, Undelivered) {
-		return refusal
-	}
-	b.Refusal = refusal // the next batch need not wait
-	return nil
 }

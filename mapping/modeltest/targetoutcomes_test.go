@@ -34,9 +34,10 @@ type orphan struct {
 }
 
 func (f *fanOut) addOrphans() {
-	for _, o := range []*orphan{{outcome: domain.OutcomeDiscarded}, {outcome: domain.OutcomeDeadLettered}} {
+	for _, hasDeadLetterQueue := range []bool{false, true} {
+		o := &orphan{outcome: domain.OutcomeDeadLettered}
 		t := &domain.GroupTarget{Queue: domain.Destination{Name: "missing", ByName: true}, SNS: map[string]string{"Protocol": "sqs"}}
-		if o.outcome == domain.OutcomeDeadLettered {
+		if hasDeadLetterQueue {
 			t.DeadLetter.ID = f.create(domain.NewQueue{Name: f.unique("letters")}).Queue
 		}
 		o.group, f.orphans = f.addGroup(f.topic, domain.Routing{Target: t}), append(f.orphans, o)

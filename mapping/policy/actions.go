@@ -70,6 +70,8 @@ func (s *service) matching(pattern string) (set actionSet) {
 	return set
 }
 
+func actionsMatching(pattern string) actionSet { return sqs.matching(pattern) | sns.matching(pattern) }
+
 func (s *service) describe(set actionSet) string {
 	if set&s.all == s.all {
 		return s.prefix + "*"

@@ -1,7 +1,9 @@
 package policy
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -12,7 +14,7 @@ import (
 // A key is a fact of a request that conditions can test.
 type key struct {
 	value func(*Request) string // "" if the request lacks the key
-	// namesAccount means that the value is or contains the account of the caller, or of a delivery's source.
+	// namesAccount means that the value is or contains the account of the caller, of its queue, or of a delivery's source.
 	namesAccount bool
 }
 
@@ -20,6 +22,7 @@ const (
 	keyPrincipalARN = "aws:principalarn"
 	keySourceIP     = "aws:sourceip"
 	keyCurrentTime  = "aws:currenttime"
+	keyEpochTime    = "aws:epochtime"
 )
 
 var keys = map[string]key{
@@ -28,18 +31,22 @@ var keys = map[string]key{
 	"aws:sourceaccount":    {func(r *Request) string { return when(r.Service != "", r.Account) }, true},
 	"aws:principalaccount": {func(r *Request) string { return when(r.Service == "", r.Account) }, true},
 	keyPrincipalARN:        {func(r *Request) string { return when(r.Service == "", r.Principal()) }, true},
+	"sns:endpoint":         {func(r *Request) string { return r.Endpoint }, true},
 
 	"aws:principalservicename":  {value: func(r *Request) string { return r.Service }},
 	"aws:principalisawsservice": {value: func(r *Request) string { return strconv.FormatBool(r.Service != "") }},
 	"aws:viaawsservice":         {value: func(*Request) string { return "false" }},
 	"aws:securetransport":       {value: func(r *Request) string { return strconv.FormatBool(r.Secure) }},
 	"sns:protocol":              {value: func(r *Request) string { return r.Protocol }},
-	"sns:endpoint":              {value: func(r *Request) string { return r.Endpoint }},
 
 	// The operators of these keys read the request itself.
 	keySourceIP:    {value: func(r *Request) string { return when(r.Address.IsValid(), "present") }},
 	keyCurrentTime: {value: func(*Request) string { return "present" }},
+	keyEpochTime:   {value: func(*Request) string { return "present" }},
 }
+
+// typedKeys are those that only the operators of their type can test.
+var typedKeys = []string{keySourceIP, keyCurrentTime, keyEpochTime}
 
 // sourceOwner also applies to callers, as the default policy of a topic needs. On a queue, the key is meant for an account's topics,
 // so it must not admit that account's callers.
@@ -60,28 +67,42 @@ type test func(value string, r *Request) bool
 // An operator compiles an operand, and returns nil if it is invalid.
 type operator struct {
 	compile func(operand string) test
-	onlyKey string // the only key of its type, if any
+	keys    []string // the typedKeys that it tests; nil for an operator of all other keys
+}
+
+func (op operator) tests(key string) bool {
+	if op.keys == nil {
+		return !slices.Contains(typedKeys, key)
+	}
+	return slices.Contains(op.keys, key)
 }
 
 // negations maps each negated operator to its positive form.
 var negations = map[string]string{
 	"StringNotEquals": "StringEquals", "StringNotEqualsIgnoreCase": "StringEqualsIgnoreCase", "StringNotLike": "StringLike",
 	"ArnNotEquals": "ArnEquals", "ArnNotLike": "ArnLike", "NotIpAddress": "IpAddress", "DateNotEquals": "DateEquals",
+	"NumericNotEquals": "NumericEquals",
 }
 
 var operators = map[string]operator{
 	"StringEquals":           textOperator(func(operand, value string) bool { return operand == value }),
 	"StringEqualsIgnoreCase": textOperator(strings.EqualFold),
 	"StringLike":             textOperator(glob),
-	"ArnEquals":              textOperator(glob), // AWS allows wildcards in both
-	"ArnLike":                textOperator(glob),
+	"ArnEquals":              textOperator(globARN), // AWS allows wildcards in both
+	"ArnLike":                textOperator(globARN),
 	"Bool":                   {compile: compileBool},
-	"IpAddress":              {compile: compileNetwork, onlyKey: keySourceIP},
+	"IpAddress":              {compile: compileNetwork, keys: []string{keySourceIP}},
 	"DateEquals":             dateOperator(0),
 	"DateLessThan":           dateOperator(-1),
 	"DateLessThanEquals":     dateOperator(-1, 0),
 	"DateGreaterThan":        dateOperator(1),
 	"DateGreaterThanEquals":  dateOperator(1, 0),
+
+	"NumericEquals":            numericOperator(0),
+	"NumericLessThan":          numericOperator(-1),
+	"NumericLessThanEquals":    numericOperator(-1, 0),
+	"NumericGreaterThan":       numericOperator(1),
+	"NumericGreaterThanEquals": numericOperator(1, 0),
 }
 
 func textOperator(compare func(operand, value string) bool) operator {
@@ -111,15 +132,38 @@ func compileNetwork(operand string) test {
 
 // dateOperator accepts the given results of comparing the time of the request with the operand.
 func dateOperator(accepted ...int) operator {
-	return operator{onlyKey: keyCurrentTime, compile: func(operand string) test {
-		for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly} {
-			if t, err := time.Parse(layout, operand); err == nil {
-				return func(_ string, r *Request) bool {
-					return slices.Contains(accepted, r.Time.Truncate(time.Second).Compare(t))
-				}
-			}
+	return operator{keys: []string{keyCurrentTime, keyEpochTime}, compile: func(operand string) test {
+		t, valid := parseDate(operand)
+		if !valid {
+			return nil
 		}
-		return nil
+		return func(_ string, r *Request) bool {
+			return slices.Contains(accepted, r.Time.Truncate(time.Second).Compare(t))
+		}
+	}}
+}
+
+// parseDate reads the W3C profiles of ISO 8601, and Unix time in seconds.
+func parseDate(text string) (_ time.Time, valid bool) {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", time.DateOnly, "2006-01", "2006"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t, true
+		}
+	}
+	seconds, err := strconv.ParseUint(text, 10, 40)
+	return time.Unix(int64(seconds), 0), err == nil
+}
+
+// numericOperator is dateOperator for the only key that is a number.
+func numericOperator(accepted ...int) operator {
+	return operator{keys: []string{keyEpochTime}, compile: func(operand string) test {
+		number, err := strconv.ParseFloat(operand, 64)
+		if err != nil || math.IsNaN(number) || math.IsInf(number, 0) {
+			return nil
+		}
+		return func(_ string, r *Request) bool {
+			return slices.Contains(accepted, cmp.Compare(float64(r.Time.Unix()), number))
+		}
 	}}
 }
 
@@ -133,6 +177,7 @@ type condition struct {
 	ifAbsent bool // the result for a request without the key
 	eachARN  bool // the key has a value for the caller's user and for each role
 	accounts []string
+	shortARN string // an operand of an ARN operator that has too few parts to match
 }
 
 func parseCondition(operatorName string, f field, budget *wildcardBudget) (c condition, err error) {
@@ -155,7 +200,7 @@ func parseCondition(operatorName string, f field, budget *wildcardBudget) (c con
 		base, c.negated = positive, true
 	}
 	op, known := operators[base]
-	if typed := id == keySourceIP || id == keyCurrentTime; !known || op.onlyKey != when(typed, id) {
+	if !known || !op.tests(id) {
 		return c, fmt.Errorf("the condition operator %.64q is not supported for %s", operatorName, f.name)
 	}
 	c.ifAbsent = ifExists || forAll || c.negated && !forAny
@@ -165,8 +210,11 @@ func parseCondition(operatorName string, f field, budget *wildcardBudget) (c con
 			return c, fmt.Errorf("%.64q is not a valid value for %s", operand, operatorName)
 		}
 		c.tests = append(c.tests, t)
-		if account := accountOf(operand); account != "" && c.namesAccount && !c.negated && !c.ifAbsent {
+		if account := accountOf(operand); account != "" && c.namesAccount && !c.negated {
 			c.accounts = append(c.accounts, account)
+		}
+		if strings.HasPrefix(base, "Arn") && operand != "*" && strings.Count(operand, ":") < arnParts-1 {
+			c.shortARN = operand
 		}
 	}
 	return c, nil

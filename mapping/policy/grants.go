@@ -13,12 +13,19 @@ func (p *Policy) withholds(st *statement, action actionSet, r *Request) string {
 	switch {
 	case action&shareable == 0:
 		return "the action cannot be granted to another project"
-	case !slices.Contains(st.accounts, r.Account):
+	case !st.namesAccountOf(r):
 		return "the statement does not name the account"
 	case r.From == "" || p.grantees[r.Account] != r.From:
 		return "the grant is not in effect until the policy is set again"
 	}
 	return ""
+}
+
+// namesAccountOf reports whether the statement names the account of a request. A condition that holds only because the request lacks
+// its key, as with IfExists and ForAllValues, names nobody.
+func (st *statement) namesAccountOf(r *Request) bool {
+	return slices.Contains(st.principals.named(), r.Account) ||
+		slices.ContainsFunc(st.conditions, func(c condition) bool { return slices.Contains(c.accounts, r.Account) && c.value(r) != "" })
 }
 
 // A Grant is what the Allow statements of a policy offer to another account, subject to their conditions and to Deny statements.
@@ -47,9 +54,12 @@ func (g Grant) Describe(inEffect bool) string {
 func (p *Policy) Grants() (all []Grant) {
 	offered := make(map[string]actionSet)
 	for _, st := range p.all() {
+		if st.deny || p.neverGrants(&st) != "" {
+			continue
+		}
 		for _, account := range st.accounts {
-			if actions := st.actions & shareable & p.service().all; !st.deny && st.problem == nil && !st.elsewhere && actions != 0 && account != p.Account {
-				offered[account] |= actions
+			if account != p.Account {
+				offered[account] |= st.actions & shareable & p.service().all
 			}
 		}
 	}

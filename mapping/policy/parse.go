@@ -17,7 +17,7 @@ const maxStatements = 1000
 func parse(s Source) (all []statement) {
 	list, err := statementsOf([]byte(s.Text))
 	if err != nil {
-		return []statement{{name: "#1", text: s.Text, deny: mentionsDeny(s.Text), problem: err}}
+		return []statement{{name: "#1", text: s.Text, deny: mentionsDeny(s.Text), problem: err, malformed: true, wholeDocument: true}}
 	}
 	var budget wildcardBudget
 	for i, raw := range list {
@@ -35,8 +35,12 @@ func mentionsDeny(text string) bool { return strings.Contains(strings.ToLower(te
 func statementsOf(text []byte) (list []json.RawMessage, _ error) {
 	elements, err := elementsOf(text, "Version", "Id", "Statement")
 	switch raw := elements["Statement"]; {
-	case err != nil || raw == nil:
+	case raw == nil && (elements["Policy"] != nil || elements["Attributes"] != nil):
+		return nil, errors.New(`it has attributes, not a policy: pass only the value of "Policy", with "Statement" at its top level`)
+	case err != nil || len(elements) == 0: // Terraform removes a policy with {}
 		return nil, err
+	case raw == nil || string(raw) == "null":
+		return nil, errors.New(`the element "Statement" is missing`)
 	case raw[0] == '{': // a single statement needs no list
 		return []json.RawMessage{raw}, nil
 	case json.Unmarshal(raw, &list) != nil:
@@ -54,7 +58,7 @@ func (st *statement) parse(s Source, budget *wildcardBudget) error {
 		st.name = strings.Trim(fmt.Sprintf("%.100q", sid), `"`)
 	}
 	if json.Unmarshal(e["Effect"], &effect) != nil || effect != "Allow" && effect != "Deny" {
-		st.deny = e["Effect"] != nil || mentionsDeny(st.text)
+		st.malformed, st.deny = true, e["Effect"] != nil || mentionsDeny(st.text)
 		return cmp.Or(err, errors.New(`"Effect" must be "Allow" or "Deny"`))
 	}
 	if st.deny = effect == "Deny"; err != nil {
@@ -75,14 +79,24 @@ func (st *statement) parseActions(e map[string]json.RawMessage, budget *wildcard
 		return err
 	}
 	patterns, err := budget.texts(f)
+	var unknown []string
 	for _, pattern := range patterns {
-		set := sqs.matching(pattern) | sns.matching(pattern)
-		if single := strings.TrimSuffix(pattern, "Batch"); set == 0 && st.deny != not { // errs towards denying
-			if set = sqs.matching(single) | sns.matching(single); set == 0 {
+		set := actionsMatching(pattern)
+		switch {
+		case set != 0:
+		case st.deny == not:
+			unknown = append(unknown, pattern)
+		default: // errs towards denying
+			if set = actionsMatching(strings.TrimSuffix(pattern, "Batch")); set == 0 {
 				return fmt.Errorf("%.64q is not an action of SQS or SNS", pattern)
 			}
 		}
 		st.actions |= set
+	}
+	for _, pattern := range unknown {
+		if coveredBySingle := actionsMatching(strings.TrimSuffix(pattern, "Batch"))&st.actions != 0; !coveredBySingle {
+			st.addMistake("%.64q is not an action that policies of SQS or SNS can name", pattern)
+		}
 	}
 	if not {
 		st.actions = ^st.actions
@@ -122,9 +136,21 @@ func (st *statement) parseConditions(raw json.RawMessage, budget *wildcardBudget
 				return err
 			}
 			st.conditions, st.accounts = append(st.conditions, c), append(st.accounts, c.accounts...)
+			if c.shortARN != "" {
+				st.addMistake("%.128q matches no ARN, because an ARN has six parts and a wildcard does not cross a colon", c.shortARN)
+			}
 		}
 	}
 	return nil
+}
+
+// maxMistakes limits the warnings about one statement.
+const maxMistakes = 5
+
+func (st *statement) addMistake(format string, value string) {
+	if len(st.mistakes) < maxMistakes {
+		st.mistakes = append(st.mistakes, fmt.Sprintf(format, value))
+	}
 }
 
 // either returns an element or its negated form, of which exactly one must be present.

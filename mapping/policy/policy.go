@@ -24,15 +24,18 @@ type Policy struct {
 }
 
 type statement struct {
-	name       string // the Sid, or else the position
-	text       string // compact JSON
-	deny       bool   // also for a malformed statement that may be meant to deny
-	problem    error  // why the statement cannot be evaluated
-	elsewhere  bool   // Resource excludes this queue or topic
-	actions    actionSet
-	principals principals
-	conditions []condition
-	accounts   []string // those that the statement names literally, in Principal or in a condition that must hold
+	name    string // the Sid, or else the position
+	text    string // compact JSON
+	deny    bool   // also for a malformed statement that may be meant to deny
+	problem error  // why the statement cannot be evaluated
+	// malformed means that the text is not recognizable as a statement, and wholeDocument that it stands for a text that is no policy.
+	malformed, wholeDocument bool
+	mistakes                 []string // describe the values that can match nothing
+	elsewhere                bool     // Resource excludes this queue or topic
+	actions                  actionSet
+	principals               principals
+	conditions               []condition
+	accounts                 []string // those that the statement names literally, in Principal or in a condition that is not negated
 }
 
 // Compile compiles a stored policy, and returns nil if there is none. A statement that cannot be evaluated has no effect; see Check.
@@ -53,11 +56,13 @@ func Compile(s Source) *Policy {
 	return p
 }
 
-// Check returns an error for the first Deny that cannot be evaluated, unless the previous policy, which may be nil, has it too.
+// Check returns an error if the text is no policy, or has a Deny that cannot be evaluated. It accepts the problems that the previous
+// policy, which may be nil, has too.
 func (p *Policy) Check(previous *Policy) error {
 	for _, st := range p.all() {
-		if st.deny && st.problem != nil && !slices.ContainsFunc(previous.all(), func(old statement) bool { return old.problem != nil && old.text == st.text }) {
-			return fmt.Errorf("statement %q cannot be enforced: %w", st.name, st.problem)
+		unacceptable := st.malformed || st.deny && st.problem != nil
+		if unacceptable && !slices.ContainsFunc(previous.all(), func(old statement) bool { return old.problem != nil && old.text == st.text }) {
+			return st.rejection()
 		}
 	}
 	return nil
@@ -145,23 +150,10 @@ func (p *Policy) Explain(r *Request) (steps []Step) {
 
 // Warnings describes the statements and grants that do not have the effect that their author expects.
 func (p *Policy) Warnings() []string {
-	all := p.Unenforced()
+	all := p.Ineffective()
 	for _, g := range p.Grants() {
 		if g.Project == "" {
 			all = append(all, g.Describe(false))
-		}
-	}
-	return all
-}
-
-// Unenforced describes the Deny statements that have no effect.
-func (p *Policy) Unenforced() (all []string) {
-	for _, st := range p.all() {
-		switch {
-		case st.problem != nil && st.deny:
-			all = append(all, fmt.Sprintf("Policy statement %q is not enforced: %s", st.name, st.problem))
-		case st.elsewhere && st.deny:
-			all = append(all, fmt.Sprintf("Policy statement %q has no effect: its Resource does not match this %s", st.name, p.Kind()))
 		}
 	}
 	return all

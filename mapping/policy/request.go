@@ -79,6 +79,11 @@ func ARN(account, name string) string {
 	return "arn:aws:sqs::" + account + ":" + name
 }
 
+// SplitARN returns the account and the name in a result of ARN.
+func SplitARN(arn string) (account, name string) {
+	return accountOf(arn), arn[strings.LastIndexByte(arn, ':')+1:]
+}
+
 // UserARN returns the ARN of an access key, or of a user of an identity provider, whose name is PROVIDER/SUBJECT.
 func UserARN(account, name string) string { return "arn:aws:iam::" + account + ":user/" + name }
 

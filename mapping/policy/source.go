@@ -39,11 +39,30 @@ func SourceOf(project tenancy.ProjectID, account, name string, stored map[string
 	return s
 }
 
+// WithText returns a copy of the stored attributes of the named queue or topic, with another policy.
+func WithText(stored map[string]string, name, text string) map[string]string {
+	next := make(map[string]string, len(stored)+1)
+	maps.Copy(next, stored)
+	if strings.HasPrefix(name, domain.TopicPrefix) {
+		next[topicKey] = text
+	} else {
+		next[queueKey] = text
+	}
+	return next
+}
+
 // Confirm records in the stored attributes that the owner has set the policy, and which project each account of its grants means.
 // An account number is too short to identify a project for good: one that nobody has yet can be obtained by choosing a project ID.
 func (s Source) Confirm(stored map[string]string, grantees map[string]tenancy.ProjectID) {
 	if stored[markerKey] = s.markerFor(grantees); s.Text == "" {
 		delete(stored, markerKey)
+	}
+}
+
+// Deactivate undoes Confirm, so that the policy grants nothing until it is set again. Its Deny statements stay in effect.
+func (s Source) Deactivate(stored map[string]string) {
+	if s.marker != "" {
+		stored[markerKey], _, _ = strings.Cut(s.marker, " ")
 	}
 }
 

@@ -54,6 +54,25 @@ func glob(pattern, text string) bool {
 	return true
 }
 
+// arnParts is the number of parts of an ARN. Only the last can contain a colon.
+const arnParts = 6
+
+// globARN matches each part of an ARN separately, so that no wildcard crosses a colon. A lone * matches every value.
+func globARN(pattern, arn string) bool {
+	if pattern == "*" {
+		return true
+	}
+	for range arnParts - 1 {
+		wanted, patternRest, patternContinues := strings.Cut(pattern, ":")
+		part, arnRest, arnContinues := strings.Cut(arn, ":")
+		if !patternContinues || !arnContinues || !glob(wanted, part) {
+			return false
+		}
+		pattern, arn = patternRest, arnRest
+	}
+	return glob(pattern, arn)
+}
+
 // startsWith is strings.HasPrefix for a part of a pattern without *.
 func startsWith(text, part string) bool {
 	if len(text) < len(part) {

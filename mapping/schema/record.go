@@ -176,9 +176,14 @@ func (r *Record) AddGroupsWithin(groups []Group, limits tenancy.Limits) error {
 			return errcode.Errorf(errcode.GroupExists, "a consumer group named %s already exists", g.Name)
 		}
 		added = append(added, g)
+		if partner := g.Partner(); partner != "" {
+			if err := checkPartnerCount(added, partner, limits); err != nil {
+				return err
+			}
+		}
 	}
 	targets := countTargets(added)
-	if limit := limits.SubscriptionLimit(); targets > limit && countTargets(groups) > 0 {
+	if limit := limits.SubscriptionLimit(); countTargets(ownGroups(added)) > limit && countTargets(ownGroups(groups)) > 0 {
 		return errcode.Errorf(errcode.TooManyGroups, "a topic or queue may have at most %d subscriptions and consumer groups with a target; an operator can raise the limit with \"dms project update --subscriptions-per-topic\"", limit)
 	}
 	if limit := limits.GroupsPerQueue; len(added)-targets > limit && countTargets(groups) < len(groups) {

@@ -96,6 +96,11 @@ func (r *Record) Forwards() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Routing().Target.Forwards() })
 }
 
+// DeliversToOtherProjects reports whether any group has a target in another project.
+func (r *Record) DeliversToOtherProjects() bool {
+	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Target != nil && g.Target.Queue.Project != "" })
+}
+
 // HasRouting reports whether any group has a filter, a target or a delivery policy.
 func (r *Record) HasRouting() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil || g.Delivery != nil })
@@ -110,12 +115,12 @@ func countTargets(groups []Group) (n int) {
 	return n
 }
 
-// CheckRoutingSize limits the JSON of groups with routing to domain.MaxRoutingBytes, because every change is sent to all nodes.
+// CheckRoutingSize limits the JSON of the project's own groups to domain.MaxRoutingBytes, because every change is sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
 	if !r.HasRouting() {
 		return nil
 	}
-	if groups, _ := stored.Write(r.Groups); len(groups) > domain.MaxRoutingBytes { // decoded values can be encoded
+	if storedSize(ownGroups(r.Groups)) > domain.MaxRoutingBytes {
 		return errcode.Errorf(errcode.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", domain.MaxRoutingBytes)
 	}
 	return nil

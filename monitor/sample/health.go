@@ -24,7 +24,7 @@ func (h Health) NeedsAttention() bool { return h.Value != "healthy" && h.Value !
 func Assess(at time.Time, q domain.QueueStats, g domain.GroupStats, latest Row) Health {
 	h := deliveryHealth(g)
 	if h.Value == "" {
-		h = backlogHealth(at, q, g, latest)
+		h = backlogHealth(at, g.Source(q), g, latest)
 	}
 	switch loss, known := recentLoss(latest, g); {
 	case loss != "" && h.NeedsAttention():
@@ -44,6 +44,8 @@ func deliveryHealth(g domain.GroupStats) Health {
 		return Health{Value: "unconfirmed", Reason: "not_confirmed"}
 	case g.Held:
 		return Health{Value: "held", Reason: "project_held"}
+	case g.Suspended:
+		return Health{Value: "suspended", Reason: "grant_missing"}
 	case g.Paused:
 		if g.Available > 0 {
 			return Health{Value: "paused", Reason: "paused", Since: g.PausedAt}

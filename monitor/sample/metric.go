@@ -81,6 +81,7 @@ const (
 	Paused
 	Throttled
 	needsAttention
+	Suspended
 	groupMetrics
 )
 
@@ -121,7 +122,7 @@ func Metrics(level Level) []Metric {
 		{"outcome_acknowledged", Group, Total, "count", "Messages acknowledged by consumers or delivered to the target.", "dms_group_outcome_acknowledged_total"},
 		{"outcome_dead_lettered", Group, Total, "count", "Messages moved to the group's dead letters or a dead-letter queue.", "dms_group_outcome_dead_lettered_total"},
 		{"outcome_filtered", Group, Total, "count", "Messages that did not match the group's filter or tags.", "dms_group_outcome_filtered_total"},
-		{"outcome_discarded", Group, Total, "count", "Messages discarded by a subscription whose queue is missing, full or no longer permitted.", "dms_group_outcome_discarded_total"},
+		{"outcome_discarded", Group, Total, "count", "Messages that waited for another project, and were discarded from a nearly full project or topic.", "dms_group_outcome_discarded_total"},
 		{"outcome_skipped", Group, Total, "count", "Messages skipped, purged or passed by a seek.", "dms_group_outcome_skipped_total"},
 		{"outcome_expired", Group, Total, "count", "Messages that expired in the group's backlog.", "dms_group_outcome_expired_total"},
 		{"outcome_unknown", Group, Total, "count", "Messages whose outcome was not recorded.", "dms_group_outcome_unknown_total"},
@@ -133,6 +134,7 @@ func Metrics(level Level) []Metric {
 		{"paused", Group, Gauge, "boolean", "1 while the group's delivery policy pauses it.", "dms_group_paused"},
 		{"throttled", Group, Gauge, "boolean", "1 while the group's rate or max_in_flight holds ready messages back.", "dms_group_throttled"},
 		{"needs_attention", Group, Gauge, "boolean", "1 while the group's health needs attention, for any reason.", "dms_group_needs_attention"},
+		{"suspended", Group, Gauge, "boolean", "1 while the messages of a subscription across projects wait for a missing grant.", "dms_group_suspended"},
 	}
 }
 

@@ -122,7 +122,10 @@ func (t *Tracker) queue(at time.Time, key Key, q domain.QueueStats, passed Count
 }
 
 func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.GroupStats, passed Counts) Row {
-	k := t.track(key)
+	k, queueName := t.track(key), q.Name
+	if g.SharedTopic != nil {
+		q, passed = *g.SharedTopic, k.passedElsewhere(g)
+	}
 	k.totals = k.totals.plus(passed)
 	before, acknowledged := k.settled, k.settledInGap+int64(passed.Settled)
 	k.settledInGap = 0
@@ -156,7 +159,7 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 	k.stuckFor = int64(max(at.Sub(k.settles), 0) / time.Second)
 	v[StuckFor] = k.stuckFor
 	v[ReadyMessages], v[DelayedMessages], v[BlockedKeys] = g.Ready(), g.Delayed+q.Scheduled, g.BlockedKeys
-	v[Paused], v[Throttled] = flag(g.Paused), flag(g.Throttled != "")
+	v[Paused], v[Throttled], v[Suspended] = flag(g.Paused), flag(g.Throttled != ""), flag(g.Suspended)
 	k.updateState(at, g, passed, t.threshold, v)
 	switch {
 	case g.Available == 0:
@@ -174,11 +177,23 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 			v[GrowingUnattended] = 1
 		}
 	}
-	row := Row{Key: key, QueueName: q.Name, GroupName: g.Name, Values: v}
+	row := Row{Key: key, QueueName: queueName, GroupName: g.Name, Values: v}
 	if h := Assess(at, q, g, row); h.Value != "unknown" {
 		v[needsAttention] = flag(h.NeedsAttention())
 	}
 	return row
+}
+
+// passedElsewhere derives the counts of a subscription to another project's topic from its outcomes. Its traffic is counted there.
+func (k *track) passedElsewhere(g domain.GroupStats) Counts {
+	before, now := k.before.Outcomes, g.Outcomes
+	if !before.Known || !now.Known {
+		return Counts{}
+	}
+	delivered := uint64(max(now.Acknowledged-before.Acknowledged, 0))
+	redirected := max(now.DeadLettered-before.DeadLettered-max(g.DeadMade-k.before.DeadMade, 0), 0)
+	others := uint64(max(now.Filtered-before.Filtered+now.Discarded-before.Discarded, 0) + redirected)
+	return Counts{Delivered: delivered, Settled: delivered + others}
 }
 
 // mayHaveExpired reports whether unsettled messages can have expired since the last sample. A queue

@@ -121,7 +121,7 @@ func (s *session) findTargets(d *deletion, source api.Ref, q api.Queue) {
 		case t.QueueName == q.Name && t.DeadLetterQueue != "" && t.DeadLetterQueue != q.Name:
 			d.affects("its subscription to %s stays, and sends new messages to the dead-letter queue %q", queueLabel(source.Name), t.DeadLetterQueue)
 		case t.QueueName == q.Name:
-			d.affects("its subscription to %s stays, and discards new messages", queueLabel(source.Name))
+			d.affects("its subscription to %s stays, and keeps new messages as its dead letters", queueLabel(source.Name))
 		case t.DeadLetterQueue == q.Name:
 			d.affects("subscription %q of %s loses its dead-letter queue", groupLabel(g, groups), queueLabel(source.Name))
 		}

@@ -31,6 +31,7 @@ type groupHealth struct {
 	HealthReason   string     `json:"health_reason,omitempty"`
 	HealthSince    *time.Time `json:"health_since"`
 	NeedsAttention bool       `json:"needs_attention"`
+	SharedTopic    bool       `json:"shared_topic,omitempty"`
 }
 
 var (
@@ -65,7 +66,7 @@ func (h groupHealth) backlogCells(backlog, deadLetters int64) []string {
 func (h groupHealth) state() string { return cmp.Or(h.Health, "unknown") }
 
 var worstFirst = []string{
-	"discarding", "expiring", "unconfirmed", "held", "paused", "failing", "stuck", "blocked", "expires_soon", "falling_behind", "dead_letters",
+	"discarding", "expiring", "unconfirmed", "held", "suspended", "paused", "failing", "stuck", "blocked", "expires_soon", "falling_behind", "dead_letters",
 	"unknown", "-", "healthy",
 }
 
@@ -82,23 +83,32 @@ func rateCell(perSecond *float64) string {
 // health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the counts are still shown
 // while the statistics are unavailable. idle reports whether a listed queue is known to have no backlog and to need no attention.
 func (s *session) health(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
-	var report struct {
-		Queues []api.QueueStats
-		Groups []struct {
-			ID        string
-			Queue     string `json:"queue_id"`
-			Available int64  `json:"available_messages"`
-			Dead      int64  `json:"dead_letters"`
-			groupHealth
-		}
+	return s.healthReport(queue).index()
+}
+
+type healthReport struct {
+	Queues []api.QueueStats
+	Groups []struct {
+		ID, Name  string
+		Queue     string `json:"queue_id"`
+		Available int64  `json:"available_messages"`
+		Dead      int64  `json:"dead_letters"`
+		groupHealth
 	}
+}
+
+func (s *session) healthReport(queue string) (report healthReport) {
 	if err := s.Call(s.cmd.Context(), http.MethodGet, "/health?queue_id="+queue, nil, &report); err != nil {
 		s.cmd.PrintErrln("warning: group states are unavailable:", Plain(err.Error()))
 	}
+	return report
+}
+
+func (report healthReport) index() (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
 	byID := make(map[string]groupHealth, len(report.Groups))
 	idleGroups, messages := make(map[string]int64), make(map[string]int64)
 	for _, g := range report.Groups {
-		if byID[g.ID] = g.groupHealth; !g.NeedsAttention && g.Available+g.Dead+api.Value(g.Delayed) == 0 {
+		if byID[g.ID] = g.groupHealth; !g.SharedTopic && !g.NeedsAttention && g.Available+g.Dead+api.Value(g.Delayed) == 0 {
 			idleGroups[g.Queue]++
 		}
 	}

@@ -24,17 +24,21 @@ func newPolicy() *cobra.Command {
 		if policyOf(q) == "" {
 			return fmt.Errorf("%s has no policy", queueLabel(q.Name))
 		}
-		return s.showDetails(json.RawMessage(policyOf(q)))
-	}), "dms policy show orders", "dms policy show topic:events -o json")
-	set := call("set QUEUE FILE", "Replace an access policy with a JSON file, or - for standard input", onQueue(func(s *session, q api.Queue, args []string) error {
+		if s.format == "table" {
+			s.format = "json"
+		}
+		return s.Show(json.RawMessage(policyOf(q)), nil)
+	}), "dms policy show orders > policy.json", "dms policy show topic:events -o yaml")
+	set := call("set QUEUE FILE", "Replace an access policy with a JSON or YAML file, or - for standard input", onQueue(func(s *session, q api.Queue, args []string) error {
 		text, err := ReadDefinitions(s.cmd, args[1])
 		if err != nil {
 			return err
 		}
-		if strings.TrimSpace(string(text)) == "" { // a failed command in a pipe must not remove the policy
-			return Usage(`the policy is empty; use "dms policy delete" to remove it`)
+		document, err := parsePolicyFile(string(text))
+		if err != nil {
+			return Usage(fmt.Sprintf("file %s is not an access policy, so nothing was changed: %v", args[1], err))
 		}
-		return s.setPolicy(q, strings.TrimSpace(string(text)))
+		return s.setPolicy(q, document)
 	}), "dms policy set orders policy.json")
 	remove := call("delete QUEUE", "Remove an access policy", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.setPolicy(q, "")
@@ -56,7 +60,15 @@ func (s *session) setPolicy(q api.Queue, text string) error {
 	for _, warning := range changed.Warnings {
 		s.cmd.PrintErrln("warning:", Plain(warning))
 	}
+	s.reportSuspensions(changed)
 	return err
+}
+
+// reportSuspensions prints the subscriptions that a change of the queue's policy has suspended or resumed.
+func (s *session) reportSuspensions(changed api.Queue) {
+	for _, change := range changed.Suspensions {
+		s.cmd.PrintErrln(Plain(queueLabel(changed.Name) + ": " + change.String()))
+	}
 }
 
 // PolicyEffects describes what a stored policy denies and grants, and which of its statements have no effect. reported are the grants
@@ -64,7 +76,7 @@ func (s *session) setPolicy(q api.Queue, text string) error {
 func PolicyEffects(source policy.Source, reported ...api.PolicyGrant) []string {
 	source.Account = cmp.Or(source.Account, sqsqueue.Account(string(source.Project)))
 	p := policy.Compile(source)
-	effects := slices.Concat(p.Restrictions(), p.Unenforced())
+	effects := slices.Concat(p.Restrictions(), p.Ineffective())
 	for _, g := range p.Grants() {
 		active := slices.ContainsFunc(reported, func(r api.PolicyGrant) bool { return r.Account == g.Account && r.Active })
 		effects = append(effects, g.Describe(active || g.Project != ""))

@@ -53,6 +53,7 @@ func (o *queueFlags) update(s *session, args []string) error {
 	}
 	if len(attributes) > 0 {
 		err = s.Call(s.cmd.Context(), http.MethodPatch, "/queues/"+q.ID+"/sqs-attributes", api.AttributesChange{Attributes: attributes}, &q)
+		s.reportSuspensions(q)
 	}
 	if err == nil && change != (api.QueueChange{}) {
 		if q, err = s.UpdateQueue(s.cmd.Context(), q.ID, change); err != nil && len(attributes) > 0 {

@@ -36,7 +36,7 @@ func describeQueue(q api.Queue) (v view) {
 	case isTopic:
 		kind += " topic"
 		size = fmt.Sprintf("%s through SNS, %s through REST", byteSize(takeNumber(q.SNS, sqsqueue.MaximumMessageSize, defaultTopicMessageSize)), size)
-	case q.SQS != nil:
+	case q.IsSQS():
 		kind += " SQS queue"
 		size = fmt.Sprintf("%s through SQS, %s through REST", byteSize(takeNumber(q.SQS, sqsqueue.MaximumMessageSize, int64(sqsqueue.Attributes(nil).Number(sqsqueue.MaximumMessageSize)))), size)
 	default:

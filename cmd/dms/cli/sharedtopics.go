@@ -99,8 +99,8 @@ func newSharedTopics() *cobra.Command {
 				continue
 			case t.Paused:
 				state = "paused"
-			case t.Revoked:
-				state = "revoked"
+			case t.Revoked, t.Suspended:
+				state = "suspended"
 			case status.Failing:
 				state = "failing"
 			}

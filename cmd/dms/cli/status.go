@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"dms/facade/api"
 	"dms/facade/client"
@@ -64,13 +65,42 @@ func newStatus() *cobra.Command {
 	}, "dms status")
 }
 
+// sharedLines returns the subscriptions to topics of other projects that need attention or have a backlog there.
+func (s *session) sharedLines(report healthReport, queues []api.Queue) []statusLine {
+	all := []statusLine{}
+	for _, g := range report.Groups {
+		i := slices.IndexFunc(queues, func(q api.Queue) bool { return q.ID == g.Queue })
+		if !g.SharedTopic || i < 0 || !g.NeedsAttention && g.Available == 0 {
+			continue
+		}
+		line := statusLine{Queue: queues[i].Name, Group: g.Name, Waiting: g.Available, Dead: g.Dead, groupHealth: &g.groupHealth, label: "from " + g.Name, delivery: "-"}
+		if g.NeedsAttention {
+			line.target = s.sharedTarget(queues[i], g.Name)
+		}
+		all = append(all, line)
+	}
+	return all
+}
+
+// sharedTarget returns the status of a queue's subscription to the topic ACCOUNT:NAME, or nil if it cannot be read.
+func (s *session) sharedTarget(q api.Queue, topic string) *api.GroupTarget {
+	list, _ := s.sharedTopics(q) // it only explains the health
+	for _, t := range list.Topics {
+		if strings.HasSuffix(t.ARN, ":"+topic) {
+			return &api.GroupTarget{Status: t.Status}
+		}
+	}
+	return nil
+}
+
 func (s *session) statusLines() ([]statusLine, error) {
 	queues, err := s.Queues(s.cmd.Context())
 	if err != nil {
 		return nil, err
 	}
-	health, idle := s.health("")
-	all := []statusLine{}
+	report := s.healthReport("")
+	health, idle := report.index()
+	all := s.sharedLines(report, queues)
 	for _, q := range slices.DeleteFunc(queues, idle) {
 		groups, err := s.Groups(s.cmd.Context(), q.ID)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusForbidden { // such as by the queue's policy

@@ -123,9 +123,9 @@ func newSubscriptions() *cobra.Command {
 		return s.showWithNotes(all, table, targetNotes(groups))
 	}), "dms topic subscriptions events")
 	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. DISCARDED
-messages were lost, for example because the queue was missing. A subscription has
-SKIPPED the messages that were published before its endpoint confirmed it. A dead
-letter that is redriven to the subscription counts again, under its new outcome.`
+messages waited for another project while this project or the topic was over 90% full.
+A subscription has SKIPPED the messages that were published before its endpoint confirmed
+it. A dead letter that is redriven to the subscription counts again, under its new outcome.`
 	return cmd
 }
 
@@ -168,7 +168,7 @@ Change the rate and retries with "dms group update topic:TOPIC ENDPOINT".`
 	f.StringVar(&o.policy, "filter-policy", "", "for SNS: deliver only messages that match this SNS filter `policy`")
 	scopeFlag(cmd, &o.scope)
 	f.BoolVar(&o.raw, "raw", false, "deliver only the body of each message, without an envelope")
-	f.StringVar(&o.deadQueue, "dead-letter-queue", "", "for SNS: move undeliverable messages to this `queue` instead of discarding them")
+	f.StringVar(&o.deadQueue, "dead-letter-queue", "", "for SNS: move undeliverable messages to this `queue` instead of the subscription's dead letters")
 	f.StringVar(&o.url, "url", "", "deliver to this `URL`")
 	f.BoolVar(&o.sns, "sns", false, "use the SNS protocol for the URL")
 	f.StringVar(&o.secretFile, "secret-file", "", "for an HTTP target: sign the requests with the secret in this `file`; - reads standard input")

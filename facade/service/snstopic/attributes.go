@@ -58,7 +58,7 @@ func (r rule) normalize(name, value string) (string, error) {
 		}
 		err := json.Unmarshal([]byte(value), &fields)
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			if r, _ := utf8.DecodeRuneInString(value[max(syntax.Offset-1, 0):]); strings.ContainsRune(textfile.TypographicQuotes, r) {
+			if r, _ := utf8.DecodeLastRuneInString(value[:min(int(syntax.Offset), len(value))]); strings.ContainsRune(textfile.TypographicQuotes, r) {
 				return "", awserr.Invalid(name, `must be a JSON object: replace the typographic quote %c at byte %d with "`, r, syntax.Offset)
 			}
 			return "", awserr.Invalid(name, "must be a JSON object: %s, at byte %d", syntax, syntax.Offset)

@@ -33,12 +33,15 @@ var messageSizes = &numberRange{least: 1 << 10, most: 1 << 20, byDefault: 256 <<
 
 var byteLimits = &numberRange{most: domain.HighestMaxBytes}
 
+// MaxPolicy limits the bytes of an access policy.
+const MaxPolicy = 30 << 10
+
 var topicRules = func() rules {
 	all := rules{
 		FifoTopic:                   boolean,
 		contentDedupe:               boolean,
 		throughputScope:             {choices: []string{"Topic", "MessageGroup"}},
-		sqsqueue.Policy:             {object: true, maxBytes: 30 << 10},
+		sqsqueue.Policy:             {object: true, maxBytes: MaxPolicy},
 		deliveryPolicy:              {object: true},
 		sqsqueue.MaximumMessageSize: {numbers: messageSizes},
 		sqsqueue.MaxBytes:           {numbers: byteLimits},

@@ -49,9 +49,23 @@ func Settings(q domain.Queue) Attributes {
 	return all
 }
 
-// Configured reports whether an SQS client has created or changed the queue. A purge does not count.
+// RESTKind is the internal attribute that marks a queue which was created through REST, and has got SQS attributes since.
+const RESTKind = internalPrefix + "rest"
+
+// IsSQS reports whether the queue was created as an SQS queue. Neither its attributes nor a purge change that.
+func IsSQS(q domain.Queue) bool {
+	onlyPurged := len(q.SQS) == 1 && q.SQS[domain.SQSForgot] != ""
+	return q.SQS != nil && !onlyPurged && q.SQS[RESTKind] == ""
+}
+
+// Configured reports whether the queue is an SQS queue, or has SQS attributes.
 func Configured(q domain.Queue) bool {
-	return q.SQS != nil && (len(q.SQS) != 1 || q.SQS[domain.SQSForgot] == "")
+	for name := range q.SQS {
+		if !strings.HasPrefix(name, internalPrefix) && name != FifoQueue {
+			return true
+		}
+	}
+	return IsSQS(q)
 }
 
 // New returns the queue that CreateQueue creates. If it has a redrive policy, the caller must then call Bind.
@@ -84,6 +98,9 @@ func Change(q domain.Queue, wanted Attributes, now time.Time) (change domain.SQS
 		if strings.HasPrefix(name, internalPrefix) {
 			next[name] = value
 		}
+	}
+	if !IsSQS(q) {
+		next[RESTKind] = "true"
 	}
 	if _, changed := wanted[RedrivePolicy]; changed {
 		delete(next, domain.SQSDeadQueue)
