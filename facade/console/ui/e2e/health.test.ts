@@ -196,16 +196,6 @@ const situations: Situation[] = [
       return g;
     },
   },
-  {
-    name: 'a subscription whose queue is missing', health: 'discarding', reason: 'none', word: 'Discarding', state: 'healthy',
-    arrange: async (name) => {
-      const { queue } = await createSQS(`${name}-deleted`);
-      const g = await subscribe(name, '--queue', `${name}-deleted`);
-      await w.api(`/queues/${queue}`, undefined, 'DELETE');
-      await send(g);
-      return g;
-    },
-  },
   { name: 'an expired message', health: 'expiring', reason: 'none', word: 'Expiring', state: 'healthy', arrange: (name) => createSQS(name, { MessageRetentionPeriod: '60' }) },
   {
     name: 'a message near the end of its retention', health: 'expires_soon', reason: 'near_retention', word: 'Expires soon', state: 'healthy',

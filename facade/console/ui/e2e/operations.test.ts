@@ -116,14 +116,13 @@ test('a topic with two filtered subscriptions delivers to one, and the message I
   await row(/^europe Delivered/);
 });
 
-test('a subscription that discards its messages needs attention', async () => {
+test('a subscription without its queue keeps dead letters, and needs attention', async () => {
   await w.api('/definitions', { queues: [{ name: 'doomed' }], topics: [{ name: 'lossy', subscriptions: [{ queue: 'doomed' }] }] });
   await w.api(`/queues/${await idOf('doomed')}`, undefined, 'DELETE');
   await send(await idOf('topic:lossy'), 3);
   await go('/');
   await role('link', 'View target: lossy doomed').click();
-  await shows('3 messages were discarded in the last 15 minutes');
-  await shows(/Delivered0.*Discarded3/);
+  await shows(/Delivered0.*Dead-lettered3/);
   await shows('doomed not found');
 });
 

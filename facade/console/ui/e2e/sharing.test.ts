@@ -62,6 +62,7 @@ test('a topic is shared, and the other project subscribes a queue', async () => 
   await until('the copy', async () => JSON.stringify(await other(`/queues/${inbox.id}/messages`)).includes('order 17'));
   await w.api(`/topics/${topic.id}`, { attributes: { Policy: '' } }, 'PATCH');
   await shows('No longer allowed by the topic');
+  await shows('The policy of the topic or of the queue lacks a grant, so messages wait');
   await click(`Delete: ${arn}`);
   await dialog().getByRole('textbox').fill('orders');
   await confirm('Delete');

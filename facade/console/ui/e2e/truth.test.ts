@@ -58,7 +58,7 @@ test('every screen has the figures of the API, for groups in different states', 
   await take(w, orders, ids.paused!, 25, { status: 'success' });
   await w.api(`/queues/${orders}/groups/${ids.paused}`, { delivery: { paused: true } }, 'PATCH');
 
-  // The worst subscription of the topic discards its messages, and so has no backlog.
+  // One subscription of the topic dead-letters its messages, and so has no backlog.
   const doomed = await create(w, '/queues', { name: 'doomed' });
   const topic = await create(w, '/topics', { name: 'events' });
   await w.api(`/topics/${topic}/subscriptions`, { queue: 'doomed' });
@@ -69,7 +69,7 @@ test('every screen has the figures of the API, for groups in different states', 
 
   const summary = (groups: GroupStatus[]) => groups.map((g) => `${g.available_messages}/${g.in_flight_messages}/${g.dead_letters}`).toSorted();
   await eventually(async () => summary(await healthOf(w, orders))).toEqual(['0/0/0', '20/7/0', '26/0/4', '30/0/0', '5/0/0']);
-  await eventually(async () => (await healthOf(w, topic)).map((g) => `${g.health} ${g.available_messages}`).toSorted()).toEqual(['discarding 0', 'failing 103', 'failing 103']);
+  await eventually(async () => (await healthOf(w, topic)).map((g) => `${g.needs_attention} ${g.available_messages}/${g.dead_letters}`).toSorted()).toEqual(['true 0/103', 'true 103/0', 'true 103/0']);
   const report = await w.api<HealthReport>('/health');
   const { queues } = await w.api<QueueList>('/queues');
   const of = (queue: string) => report.groups.filter((g) => g.queue_id === queue);
@@ -105,7 +105,7 @@ test('every screen has the figures of the API, for groups in different states', 
   }
 
   await go('/topics');
-  await eventually(cells(row(/^events /))).toMatchObject({ Backlog: '103', Subscriptions: String(of(topic).length), State: 'Discarding' });
+  await eventually(cells(row(/^events /))).toMatchObject({ Backlog: '103', Subscriptions: String(of(topic).length), State: 'Failing' });
   await s.role('link', 'events').click();
   for (const [name, Backlog] of [['hook-a', '103'], ['hook-b', '103'], ['doomed', '0']]) await eventually(cells(row(new RegExp(`^${name} `)))).toMatchObject({ Backlog });
 

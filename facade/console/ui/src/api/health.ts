@@ -4,7 +4,7 @@ import type { ConsumerList, GroupStatus, HealthReport, Queue } from './types';
 /** The service's verdict on a group, or "idle" for a queue without groups. */
 export type Health = GroupStatus['health'] | 'idle';
 
-const worstToBest: Health[] = ['discarding', 'expiring', 'unconfirmed', 'held', 'paused', 'failing', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'idle', 'healthy'];
+const worstToBest: Health[] = ['discarding', 'expiring', 'unconfirmed', 'held', 'suspended', 'paused', 'failing', 'stuck', 'blocked', 'expires_soon', 'falling_behind', 'dead_letters', 'unknown', 'idle', 'healthy'];
 
 /** Lower is worse. */
 export const severity = Object.fromEntries(worstToBest.map((health, rank) => [health, rank])) as Record<Health, number>;
@@ -18,6 +18,8 @@ export interface QueueHealth {
   health: Health;
   /** Worst first. */
   groups: GroupHealth[];
+  /** The queue's subscriptions to topics of other projects, worst first. Their messages wait there. */
+  shared: GroupHealth[];
   /** Every group receives every message, so a queue has the largest figure of any group and not their sum. */
   backlog: number | null;
   inFlight: number | null;
@@ -50,11 +52,14 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
     oldest: g.oldest_message_at === null ? null : Math.max(0, (now - new Date(g.oldest_message_at).getTime()) / 1000),
   });
   return (queue) => {
-    const groups = (byQueue.get(queue.id) ?? []).map(describe).sort(worstFirst);
+    const all = (byQueue.get(queue.id) ?? []).map(describe).sort(worstFirst);
+    const groups = all.filter((g) => !g.shared_topic);
+    const worst = all.find((g) => !g.shared_topic || g.needs_attention);
     const missing = groups.length < queue.group_count;
     return {
-      health: missing && !groups[0]?.needs_attention ? 'unknown' : (groups[0]?.health ?? 'idle'),
+      health: missing && !worst?.needs_attention ? 'unknown' : (worst?.health ?? 'idle'),
       groups,
+      shared: all.filter((g) => g.shared_topic),
       backlog: largest(groups, 'available_messages'),
       inFlight: largest(groups, 'in_flight_messages'),
       oldest: largest(groups, 'oldest'),

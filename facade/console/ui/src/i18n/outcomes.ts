@@ -1,8 +1,8 @@
 export const outcomes = {
   'outcomes.title': ['Outcomes', 'Résultats'],
   'outcomes.lead': ['Messages since the group was created or last reset. Redriven messages count again.', 'Messages depuis la création du groupe ou son dernier repositionnement. Les messages relancés comptent à nouveau.'],
-  'outcomes.noqueue': ['The subscribed queue was missing, full or not allowed.', 'La file abonnée était introuvable, pleine ou non autorisée.'],
-  'outcomes.discarded': ['Messages are discarded while the subscribed queue is missing. To keep them, recreate the queue or set a dead-letter queue.', 'Les messages sont abandonnés tant que la file abonnée est introuvable. Pour les conserver, recréez la file ou définissez une file de lettres mortes.'],
+  'outcomes.noqueue': ['It waited for another project while the topic or its project was nearly full.', 'Il attendait un autre projet alors que la rubrique ou son projet était presque plein.'],
+  'outcomes.discarded': ['While the topic or its project is nearly full, the oldest messages that wait for another project are discarded. To keep them, raise the limit or repair the subscription.', 'Tant que la rubrique ou son projet est presque plein, les plus anciens messages qui attendent un autre projet sont abandonnés. Pour les conserver, augmentez la limite ou réparez l’abonnement.'],
   'outcome.delivered': ['Delivered', 'Livré'],
   'outcome.taken': ['Redriven or consumed', 'Relancé ou consommé'],
   'outcome.filtered': ['Filtered out', 'Exclu par le filtre'],

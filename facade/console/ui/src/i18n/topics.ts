@@ -32,6 +32,6 @@ export const topics = {
   'subscribe.body': ['Match body', 'Sur le corps'],
   'subscribe.raw': ['Raw message delivery', 'Livraison brute'],
   'subscribe.rawhint': ['Delivers the body and attributes unchanged, without the SNS envelope.', 'Livre le corps et les attributs tels quels, sans enveloppe SNS.'],
-  'subscribe.dlqhint': ['Gets the messages if the subscribed queue is deleted. Without it they are discarded.', 'Reçoit les messages si la file abonnée est supprimée. Sinon, ils sont abandonnés.'],
+  'subscribe.dlqhint': ['Gets the messages if the subscribed queue is deleted. Without it they become dead letters of the subscription.', 'Reçoit les messages si la file abonnée est supprimée. Sinon, ils deviennent des lettres mortes de l’abonnement.'],
   'subscribe.dlqhttp': ['Gets the messages that the endpoint does not accept.', 'Reçoit les messages que le destinataire n’accepte pas.'],
 } as const;

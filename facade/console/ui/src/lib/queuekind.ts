@@ -10,7 +10,14 @@ export const isTopic = (queue: { name: string }) => queue.name.startsWith(topicP
 
 export const displayName = (queue: { name: string }) => (isTopic(queue) ? queue.name.slice(topicPrefix.length) : queue.name);
 
-export const isSQS = (queue: Queue) => queue.sqs_attributes !== undefined && !isTopic(queue);
+/** isSQS reports whether the queue was created as an SQS queue. During an upgrade, a node of 0.8.0 reports no kind. */
+export const isSQS = (queue: Queue) => (queue.kind ? queue.kind === 'sqs' : queue.sqs_attributes !== undefined && !isTopic(queue));
+
+/** The attributes that a REST queue can report without any SQS setting. */
+const sharedAttributes = ['Policy', 'MessageRetentionPeriod', 'FifoQueue', 'DMS.MaxBytes'];
+
+/** hasSQSSettings also covers a REST queue that has got SQS settings, such as a visibility timeout. */
+export const hasSQSSettings = (queue: Queue) => isSQS(queue) || Object.keys(queue.sqs_attributes ?? {}).some((name) => !sharedAttributes.includes(name));
 
 /** hasOnlySQSGroup reports whether a queue is plain SQS, whose users need not know about consumer groups. */
 export const hasOnlySQSGroup = (queue: Queue, groups: { name: string }[]) => isSQS(queue) && queue.group_count === 1 && groups.every((g) => g.name === sqsGroup);

@@ -13,7 +13,8 @@ export interface Concern {
 export function concerns(rows: Row[]): Concern[] {
   const ofGroups: Required<Concern>[] = [];
   const ofQueues: Concern[] = [];
-  for (const { queue, groups, alarms } of rows) {
+  for (const { queue, groups: own, shared, alarms } of rows) {
+    const groups = [...own, ...shared];
     const listed = groups
       .map((group) => ({ queue, group, alarms: alarms.filter((a) => a.group === group.id).map((a) => a.name) }))
       .filter((c) => c.group.needs_attention || c.alarms.length > 0);

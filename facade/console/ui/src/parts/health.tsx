@@ -1,7 +1,7 @@
 import './health.css';
 import { useQuery } from '@tanstack/react-query';
 import { activeConsumers, type GroupHealth, type Health } from '../api/health';
-import { listConsumers, listGroups } from '../api/queries';
+import { listConsumers, listGroups, listSharedTopics } from '../api/queries';
 import type { Queue } from '../api/types';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
@@ -12,7 +12,7 @@ import { GroupName } from './groupname';
 import { Ago, To, Visible } from './text';
 
 const icons = {
-  discarding: 'error', expiring: 'error', unconfirmed: 'error', failing: 'error', stuck: 'error', blocked: 'error', expires_soon: 'error',
+  discarding: 'error', expiring: 'error', unconfirmed: 'error', suspended: 'error', failing: 'error', stuck: 'error', blocked: 'error', expires_soon: 'error',
   held: 'warning', paused: 'warning', falling_behind: 'warning', dead_letters: 'warning', unknown: 'unknown', idle: 'unknown', healthy: 'success',
 } as const;
 
@@ -46,8 +46,10 @@ export function Reason({ queue, group }: { queue: Queue; group: GroupHealth }) {
 
 /** TargetError is the last error of a group's target, with the start of the endpoint's response. */
 export function TargetError({ group }: { group: GroupHealth }) {
-  const groups = useQuery({ ...listGroups(useProject(), group.queue_id), refetchInterval: useLive().every(10_000) }).data?.groups;
-  const status = groups?.find((g) => g.id === group.id)?.target?.status;
+  const project = useProject();
+  const groups = useQuery({ ...listGroups(project, group.queue_id), enabled: !group.shared_topic, refetchInterval: useLive().every(10_000) }).data?.groups;
+  const topics = useQuery({ ...listSharedTopics(project, group.queue_id), enabled: group.shared_topic === true }).data?.topics;
+  const status = group.shared_topic ? topics?.find((s) => s.arn.endsWith(`:${group.name}`))?.status : groups?.find((g) => g.id === group.id)?.target?.status;
   const text = [status?.last_error, status?.last_response].filter(Boolean).join(': ');
   return text && <div className="cell muted clamped" title={text}><Visible text={text} /></div>;
 }
@@ -65,7 +67,7 @@ export function Flow({ group, consumers }: { group: GroupHealth; consumers?: num
 function useConsumerCount(group: GroupHealth): number | undefined {
   const project = useProject();
   const target = useQuery(listGroups(project, group.queue_id)).data?.groups.some((g) => g.id === group.id && g.target);
-  const { data } = useQuery({ ...listConsumers(project, group.queue_id, group.id), enabled: target === false && group.available_messages > 0, refetchInterval: useLive().every(10_000) });
+  const { data } = useQuery({ ...listConsumers(project, group.queue_id, group.id), enabled: target === false && !group.shared_topic && group.available_messages > 0, refetchInterval: useLive().every(10_000) });
   return data?.complete ? activeConsumers(data, Date.now()) : undefined;
 }
 
@@ -74,6 +76,8 @@ const remedies: Partial<Record<Health, Key>> = { blocked: 'remedy.blocked', paus
 /** remedy returns the page on which a group's problem is handled. */
 export function remedy(group: GroupHealth): { path: string; label: Key } {
   const queue = `/queues/${group.queue_id}`;
+  if (group.shared_topic) return { path: `${queue}?tab=settings`, label: 'remedy.shared' };
+  if (group.health === 'suspended') return { path: `${queue}?tab=settings`, label: 'remedy.policy' };
   if (group.health === 'dead_letters') return { path: `${queue}?tab=dead${group.dead_letter_queue ? '' : `&group=${group.id}`}`, label: 'remedy.dead' };
   return { path: `${queue}/groups/${group.id}`, label: remedies[group.health] ?? 'remedy.consumers' };
 }
@@ -86,7 +90,7 @@ export function Problem({ queue, group, linked }: { queue: Queue; group: GroupHe
   return (
     <div className="problem">
       <HealthMark health={group.health} />
-      {linked && queue.group_count > 1 && <strong><GroupName queue={queue.id} group={group} /></strong>}
+      {linked && (queue.group_count > 1 || group.shared_topic) && <strong><GroupName queue={queue.id} group={group} /></strong>}
       <span><Reason queue={queue} group={group} /></span>
       {group.health_since && <span className="muted">{t('overview.since')} <Ago at={group.health_since} /></span>}
       <Flow group={group} consumers={consumers} />

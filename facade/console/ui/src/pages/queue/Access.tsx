@@ -10,9 +10,10 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Textarea from '@cloudscape-design/components/textarea';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
-import { json, send } from '../../api/http';
+import { json } from '../../api/http';
 import { showQueue } from '../../api/queries';
 import type { PolicyTestResult, Queue } from '../../api/types';
+import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import { grantTo, indented, isAccount, policyOf, policyRequest, withStatement, type SharedUse } from '../../lib/policy';
@@ -32,8 +33,13 @@ type DialogProps = TabProps & { onClose: () => void };
 export function usePolicy(queue: Queue) {
   const project = useProject();
   const client = useQueryClient();
+  const t = useT();
+  const flash = useFlash();
   const replace = async (policy: string) => {
-    await send(project, policyRequest(queue, policy));
+    const { warnings = [], subscription_changes: changes = [] } = await json<Queue>(project, policyRequest(queue, policy));
+    const effects = [...changes.map((c) => t(c.suspended ? 'access.suspended' : 'access.resumed', { name: c.subscription, n: c.backlog })), ...warnings];
+    const type = warnings.length > 0 || changes.some((c) => c.suspended) ? 'warning' : 'success';
+    if (effects.length > 0) flash({ type, content: effects.map((text) => <div key={text}><Visible text={text} /></div>) });
     await client.invalidateQueries({ queryKey: ['queue'] });
   };
   const allow = async (statement: object) => replace(withStatement(policyOf(await client.fetchQuery({ ...showQueue(project, queue.id), staleTime: 0 })), statement));

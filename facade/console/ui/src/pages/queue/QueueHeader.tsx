@@ -53,7 +53,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
       <PageHeader
         title={displayName(queue)}
         above={[{ text: t(listOf(queue).key), path: listOf(queue).path }]}
-        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!worst?.needs_attention && !(isTopic(queue) && health.health === 'idle') && <HealthMark health={health.health} reason={worst?.health_reason} />}</>}
+        info={<>{kinds(queue).map((kind) => <span key={kind} className="kind">{t(kind)}</span>)}{!worst?.needs_attention && !health.shared[0]?.needs_attention && !(isTopic(queue) && health.health === 'idle') && <HealthMark health={health.health} reason={worst?.health_reason} />}</>}
         description={isDeadLetterQueue(queue) ? <>{queue.description && `${queue.description} · `}<Sources queue={queue} /></> : queue.description}
         actions={
           <SpaceBetween direction="horizontal" size="xs">
@@ -64,6 +64,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
         }
       />
       {worst?.needs_attention && <Problem queue={queue} group={worst} linked />}
+      {health.shared.map((g) => g.needs_attention && <Problem key={g.id} queue={queue} group={g} linked />)}
       {!isTopic(queue) && <Tiles inline items={counts} />}
       {dlq && <Jobs queue={queue.id} />}
       {dialog === 'connect' && <Connect queue={queue} onClose={() => setDialog(null)} />}

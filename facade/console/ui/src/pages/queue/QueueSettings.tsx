@@ -17,7 +17,7 @@ import { useProject, useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
 import { changes, formOf, type QueueForm } from '../../lib/queueform';
-import { displayName, isSQS, isTopic } from '../../lib/queuekind';
+import { displayName, hasSQSSettings, isTopic } from '../../lib/queuekind';
 import { AsCode } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
 import { formErrors, QueueFields } from '../../parts/queuefields';
@@ -42,7 +42,7 @@ export default function QueueSettings({ queue }: TabProps) {
       <General key={queue.id} queue={queue} />
       <Container header={<Header variant="h2" description={t('settings.purgetext')} actions={<Button {...only('manage')} onClick={() => setPurging(true)}>{t('settings.purge')}…</Button>}>{t('settings.purge')}</Header>} />
       {queue.warnings && <Alert type="warning">{queue.warnings.map((warning) => <div key={warning}>{warning}</div>)}</Alert>}
-      {isSQS(queue) && queue.sqs_attributes && Object.keys(queue.sqs_attributes).length > 0 && (
+      {hasSQSSettings(queue) && queue.sqs_attributes && Object.keys(queue.sqs_attributes).length > 0 && (
         <Container header={<Header variant="h2">{t('settings.sqs')}</Header>}>
           <KeyValuePairs columns={3} items={Object.entries(queue.sqs_attributes).filter(([name]) => name !== 'Policy').sort().map(([label, value]) => ({ label, value: <Visible text={value} /> }))} />
         </Container>
@@ -69,7 +69,7 @@ function General({ queue }: TabProps) {
   const [edits, setEdits] = useState<Partial<QueueForm>>({});
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
-  const sqs = isSQS(queue);
+  const sqs = hasSQSSettings(queue);
   const before = formOf(queue);
   const form = { ...before, ...edits };
   const errors = formErrors(t, before, form, sqs);

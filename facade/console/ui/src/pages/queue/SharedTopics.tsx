@@ -32,6 +32,7 @@ const pathOf = (queue: Queue, arn: string) => `/queues/${queue.id}/shared-topics
 function stateOf(s: SharedTopic) {
   if (s.unavailable) return ['warning', 'shared.unavailable'] as const;
   if (s.revoked) return ['error', 'shared.revoked'] as const;
+  if (s.suspended) return ['error', 'shared.suspended'] as const;
   if (s.paused) return ['stopped', 'shared.paused'] as const;
   return s.status?.failing ? (['error', 'shared.failing'] as const) : (['success', 'shared.subscribed'] as const);
 }
@@ -63,6 +64,7 @@ export function SharedTopics({ queue }: TabProps) {
           },
           { id: 'backlog', header: t('queues.backlog'), cell: (s) => f.count(s.unavailable ? undefined : s.backlog) },
           { id: 'dead', header: t('queues.dead'), cell: (s) => f.count(s.status?.dead_lettered) },
+          { id: 'discarded', header: t('outcome.discarded'), cell: (s) => f.count(s.status?.discarded) },
           {
             id: 'change', header: t('alarms.actions'), wide: true,
             cell: (s) => can('manage') && !s.unavailable && (
