@@ -292,11 +292,3 @@ func (q *Project) Pressure(ctx context.Context) (limit int64, tight bool, err er
 	afterLargeSend := u.reported + (u.unreported+largeSend)*u.nodes
 	return q.limit, q.used > q.limit/4*3 || afterLargeSend > q.limit || q.Pressed(), err
 }
-
-// BacklogLimit returns how many bytes may wait for one subscriber that refuses them: the free quota, but at least 1% of the whole.
-func (q *Project) BacklogLimit(ctx context.Context) (int64, error) {
-	err := q.refresh(ctx)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return max(q.limit-q.used, q.limit/100), q.config.ToError(err)
-}
