@@ -2,7 +2,7 @@
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname } from 'node:path';
-import type { Locator, Page } from 'playwright-core';
+import type { Locator, Page, Route } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { GroupList, QueueList } from '../src/api/types';
 import { barriers } from './axe.mjs';
@@ -282,11 +282,19 @@ test('a tenant sees the storage quota, and an operator sees usage beside quotas 
   await role('textbox', 'Name').fill('shop');
   await role('textbox', 'Queues').fill('5000');
   await role('textbox', 'Stored GiB').fill('0.01');
+  // The first response is lost, and the retry must yield the same project with its key.
+  const lose = async (route: Route) => {
+    await route.fetch();
+    await route.abort();
+  };
+  await page.route('**/admin/v1/projects', lose, { times: 1 });
+  await Promise.all([page.waitForEvent('requestfailed', (request) => request.method() === 'POST'), click('Create', dialog())]);
   await click('Create', dialog());
   const environment = await page.locator('pre[aria-label=Environment]').textContent();
   await shell(`PATH=${dirname(binary)}:$PATH\n${environment}\ndms queue create first`, {});
   await page.reload();
   await row(/^shop \w+ 1 of 5,000 /);
+  expect(await page.getByRole('row', { name: /^shop / }).count()).toBe(1);
 
   await click('Create project');
   await role('textbox', 'Name').fill('shop');
