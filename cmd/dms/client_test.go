@@ -131,7 +131,7 @@ func TestClientCommands(t *testing.T) {
 	run("letters", testDeadLetterCommands)
 	for name, test := range map[string]func(*testing.T, string){
 		"exact": testSendPreservesData, "count": testSendCountsAfterErrors, "pause": testSendFlushesWhenInputPauses,
-		"consume": testConsume, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
+		"consume": testConsume, "look": testLookingCostsNoAttempt, "dead": testDeadLetters, "manage": testQueueManagement, "operate": testOperations,
 		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics, "policies": testPolicies, "policyfiles": testPolicyFiles,
 		"webhooks": testDefinitionWebhooks, "resume": testMessageImportResumes,
 		"show": testShowByID, "tail": testTailReportsMissedMessages,

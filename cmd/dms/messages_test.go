@@ -91,3 +91,11 @@ func testDeadLetters(t *testing.T, q string) {
 	succeeds(t, "state: done", "job cancel", job)
 	fails(t, "dms: receipt handle 2 of 2", "message ack", q, "g", consumeJSON(t, q, 1, "")[0].Handler, "invalid")
 }
+
+// The queue allows one attempt.
+func testLookingCostsNoAttempt(t *testing.T, q string) {
+	succeeds(t, "", "message send", q, "looked at")
+	for _, flags := range []string{"--ack-wait 1s", "--ack-wait 1s --raw", "--ack"} {
+		succeeds(t, "looked at", "message consume --wait 30s "+flags, q, "g")
+	}
+}

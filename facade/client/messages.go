@@ -96,6 +96,8 @@ type Consume struct {
 	AllOf       bool // match all of the message tags, instead of any
 	Dead        bool // dead letters
 	Meta        bool // return a Meta with each message
+	// ReleaseOnTimeout makes the end of AckWait a release instead of a failed attempt.
+	ReleaseOnTimeout bool
 }
 
 // Consume waits for messages. It returns none if none came in time.
@@ -114,6 +116,9 @@ func (c *Client) consume(ctx context.Context, path string, req Consume) ([]api.D
 		if n > 0 {
 			q.Set(name, strconv.Itoa(n))
 		}
+	}
+	if req.ReleaseOnTimeout {
+		q.Set("on_timeout", "release")
 	}
 	if req.AllOf {
 		q.Set("tag_type", "and")

@@ -41,6 +41,8 @@ func newConsume() *cobra.Command {
 		case c.raw && s.format != "table":
 			return errRawFormat
 		}
+		// Without an acknowledgement or a printed receipt handle, the command only looks at the messages.
+		c.request.ReleaseOnTimeout = !c.ack && s.format == "table"
 		q, g, err := s.group(args[0], args[1])
 		if err != nil {
 			return err
@@ -56,6 +58,7 @@ func newConsume() *cobra.Command {
 	cmd.Long = `Consume messages and print their complete bodies. Messages are redelivered after the
 visibility timeout unless they are acknowledged, with --ack or "dms message ack".
 JSON and YAML output also has the attributes, tags and receipt handle ("handler").
+With neither such output nor --ack, the timeout does not count as a failed attempt.
 
 --dead includes the group's dead letters in its dead-letter queue. Those stay visible
 to other consumers until they are acknowledged.`
