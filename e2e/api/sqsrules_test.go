@@ -170,7 +170,7 @@ func (a twoAPIs) testMoveWhenFull() {
 	a.awaitVisible("full", fit)
 
 	a.set("full-dead", "RedrivePolicy", a.policy("full", 1))
-	back := `{"target":"other","queue_id":"` + path.Base(a.pathOf("full-dead")) + `"}`
+	back := `{"target":"other","all_messages":true,"queue_id":"` + path.Base(a.pathOf("full-dead")) + `"}`
 	a.equal("redrive", a.redrive(a.pathOf("full"), back), "done: 6 of 6, 0 skipped, 0 failed")
 	a.awaitVisible("full-dead", fit)
 }

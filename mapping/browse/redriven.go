@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/schema"
@@ -193,7 +194,8 @@ func (s *Reader) redrivenOfQueue(ctx context.Context, queue view, p domain.Peek)
 func (v *view) hasOriginal(m domain.Peeked) bool {
 	seq := m.Sequence
 	retained := seq > v.contents.Removed || v.contents.Copies.Has(seq)
-	ofEarlierQueue := m.Sent.Before(v.q.Created) // a dead-letter queue returns messages by the name of their queue
+	// A dead-letter queue returns messages by the name of their queue, which may have been recreated.
+	ofEarlierQueue := m.Sent.Before(v.q.Created.Add(-coordinator.ClocksApart))
 	return v.low <= seq && seq <= v.high && retained && !ofEarlierQueue && !v.settledByAll(seq)
 }
 
