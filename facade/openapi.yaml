@@ -7239,6 +7239,7 @@ components:
           description: |
             The entry is the queue's subscription to a topic of another project, whose account and name `name` gives. Its messages
             wait in that project. It is not among the queue's consumer groups; see `listSharedTopics`.
+        missing_queue: {type: string, description: 'With `shared_topic`, the name of the subscribed queue if that does not exist. `queue_id` then identifies no queue.'}
         needs_attention: {type: boolean, description: True unless `health` is `healthy` or `unknown`. Alarms can watch the metric of this name.}
         delivery_state: {$ref: '#/components/schemas/DeliveryState'}
         recently_discarded: {type: [integer, 'null'], description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}

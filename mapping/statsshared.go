@@ -19,11 +19,15 @@ func (f *statsCollector) addSharing(ctx context.Context, q *store.Queue, r *sche
 	if err != nil {
 		return err
 	}
+	if accountOf := f.s.store.Host.AccountOf; accountOf != nil {
+		out.Account = accountOf(q.Ref.Project)
+	}
 	now := time.Now()
 	for i, g := range r.Groups {
 		if t := g.Routing().Target; t != nil && t.Queue.Project != "" {
 			stats := &out.Groups[i]
-			stats.Subscriber, stats.Redirects, stats.Suspended = t.Queue, t.DeadLetter.Name != "", p.Suspends(t, now)
+			stats.Subscriber, stats.Requested = t.Queue, t.Subscriber != ""
+			stats.Redirects, stats.Suspended = t.DeadLetter.Name != "", p.Suspends(t, now)
 		}
 	}
 	for _, arn := range r.SharedTopics {

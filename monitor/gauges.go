@@ -122,17 +122,17 @@ func (t *Telemetry) Watch(w Watched) error {
 			if p.Err != nil {
 				continue
 			}
-			topics := 0 // which have their own limit
+			count := 0 // without topics, which have their own limit
 			for _, q := range p.Queues {
 				kept[q.Ref.Queue] = q.Retention
-				if (domain.NewQueue{Name: q.Name}).IsTopic() {
-					topics++
+				if !q.Missing && !(domain.NewQueue{Name: q.Name}).IsTopic() {
+					count++
 				}
 			}
 			attrs := metric.WithAttributes(attribute.String("project", string(p.ID)))
 			o.ObserveInt64(stored, p.Used, attrs)
 			o.ObserveInt64(quota, p.Limits.StoredBytes, attrs)
-			o.ObserveInt64(queues, int64(len(p.Queues)-topics), attrs)
+			o.ObserveInt64(queues, int64(count), attrs)
 			o.ObserveInt64(maxQueues, int64(p.Limits.Queues), attrs)
 		}
 		for _, f := range latest.Firing {

@@ -49,6 +49,11 @@ func TestSharingCommands(t *testing.T) {
 	})
 	succeeds(t, "resume subscription "+partner+":inbox, with 5 waiting messages", "policy set topic:events", grant("sns:Subscribe"))
 
+	asPartner("the subscriber's status without its queue", func(t *testing.T) {
+		succeeds(t, "", "queue delete inbox --yes")
+		eventuallyMatches(t, `inbox +from `+owner+`:events +failing .* 5 .* the queue does not exist`, "status")
+	})
+
 	backup := t.TempDir()
 	succeeds(t, "", "queue create orders --sqs")
 	succeeds(t, "", "policy set orders", grant("sqs:ReceiveMessage"))

@@ -66,7 +66,9 @@ func (c *Queues) ServeLive() (stop func(), err error) {
 		}
 		local, err := c.localStreams(account)
 		local = slices.DeleteFunc(local, func(l mapping.StreamStats) bool { return l.Project != tenancy.ProjectID(project) })
-		return splitReport("", local, nil), err
+		parts := splitReport("", local, nil)
+		parts[0].Publishers = c.Broker.Node.RefusedPublishers(tenancy.ProjectID(project))
+		return parts, err
 	})
 }
 
@@ -98,12 +100,20 @@ const liveRetries = 7
 
 // Stats implements ports.Stats.
 func (c *Queues) Stats(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueStats, error) {
-	queues, err := c.ownStats(ctx, project)
-	return c.withSharedSubscriptions(queues, func(owner tenancy.ProjectID) ownerStats { return c.owners.get(ctx, owner, c.ownStats) }), err
+	queues, publishers, err := c.ownStats(ctx, project)
+	if err != nil {
+		return nil, err
+	}
+	return c.withSharedSubscriptions(project, queues, publishers, func(owner tenancy.ProjectID) ownerStats {
+		return c.owners.get(ctx, owner, func(ctx context.Context) ([]domain.QueueStats, error) {
+			queues, _, err := c.ownStats(ctx, owner)
+			return queues, err
+		})
+	}), nil
 }
 
-// ownStats asks all nodes for the statistics of a project's own queues and groups.
-func (c *Queues) ownStats(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueStats, error) {
+// ownStats asks all nodes for the statistics of a project's own queues and groups, and for the projects whose messages it refuses.
+func (c *Queues) ownStats(ctx context.Context, project tenancy.ProjectID) (_ []domain.QueueStats, publishers []tenancy.ProjectID, _ error) {
 	parts, _, err := c.ask(ctx, liveTopic, project)
 	for i := 0; i < liveRetries && errors.Is(err, errNoResponse) && ctx.Err() == nil; i++ {
 		parts, _, err = c.ask(ctx, liveTopic, project)
@@ -111,11 +121,13 @@ func (c *Queues) ownStats(ctx context.Context, project tenancy.ProjectID) ([]dom
 	var streams []mapping.StreamStats
 	for _, p := range parts {
 		streams = append(streams, p.Streams...)
+		publishers = append(publishers, p.Publishers...)
 	}
 	if err != nil || len(streams) == 0 {
-		return nil, err
+		return nil, publishers, err
 	}
-	return c.projectStats(ctx, project, streams)
+	queues, err := c.projectStats(ctx, project, streams)
+	return queues, publishers, err
 }
 
 // projectStats confines a panic to the statistics of one project.
@@ -131,6 +143,8 @@ type reportPart struct {
 	Run     string                `json:"run"`
 	Streams []mapping.StreamStats `json:"logs,omitempty"`
 	Traffic []sample.Counted      `json:"traffic,omitempty"`
+	// Publishers is set in a report on one project; see coordinator.Node.RefusedPublishers.
+	Publishers []tenancy.ProjectID `json:"publishers,omitempty"`
 }
 
 // With these sizes a part is much smaller than the largest message.
@@ -202,12 +216,6 @@ func (c *Queues) Collect(ctx context.Context) (leader.Collected, error) {
 		}
 		one.Queues, one.Err = c.projectStats(ctx, one.ID, found)
 	})
-	own := make(map[tenancy.ProjectID]ownerStats, len(all.Projects))
-	for _, p := range all.Projects {
-		own[p.ID] = ownerStats{p.Queues, p.Err}
-	}
-	for i, p := range all.Projects {
-		all.Projects[i].Queues = c.withSharedSubscriptions(p.Queues, func(owner tenancy.ProjectID) ownerStats { return own[owner] })
-	}
+	c.addSharedSubscriptions(all.Projects)
 	return all, nil
 }

@@ -53,6 +53,7 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("only the excess of the quota is discarded", 1, 16, partners.testOnlyTheExcessOfTheQuotaIsDiscarded)
 	run("nothing is discarded in vain", 16, 16, partners.testNothingIsDiscardedInVain)
 	run("deleting a topic ends its subscriptions", 16, 16, partners.testDeletedTopic)
+	run("a deleted queue's project sees its backlog", 16, 16, partners.testDeletedSubscriber)
 	run("a partner has its own limits", 16, 16, partners.testPartnerLimits)
 	run("conditions name the other project", 16, 16, partners.testGrantsByConditions)
 	run("a grant to read needs the consume permission", 16, 16, partners.testGrantsFollowTheData)

@@ -98,6 +98,27 @@ func (p partners) testMissingGrantSuspends() {
 	analytics.equal("changes by the queue", analytics.replacePolicy(queueRoute, ""), "[suspend subscription "+shop.account()+":events, and keep its 0 waiting messages]")
 }
 
+func (p partners) testDeletedSubscriber() {
+	topic := p.sharedEvents()
+	attentionFires := p.analytics.alarmOn("needs_attention")
+	p.analytics.do("DeleteQueue", "QueueUrl", "inbox")
+	p.analytics.create("private")
+	p.shop.sns("Subscribe", "TopicArn", topic, "Protocol", "sqs", "Endpoint", p.analytics.arnOf("private"))
+	p.shop.sns("Publish", "TopicArn", topic, "Message", "waits")
+	attentionFires()
+	p.analytics.await("only the subscription that the project has asked for", func() any {
+		var report api.Health
+		p.analytics.rest.Must(200, "GET", "/health", "", &report)
+		var got []string
+		for _, g := range report.Groups {
+			if g.SharedTopic {
+				got = append(got, fmt.Sprint(g.MissingQueue, " ", g.Health, " ", g.Available))
+			}
+		}
+		return fmt.Sprint(len(report.Queues), got)
+	}, "1 [inbox failing 1]")
+}
+
 // shedBody makes a stored message of a little over 50 kB.
 func shedBody(i int) string { return fmt.Sprintf("%03d", i) + strings.Repeat("x", 50_000) }
 

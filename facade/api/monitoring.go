@@ -180,7 +180,8 @@ type GroupStats struct {
 	Reason        string     `json:"reason"`
 	Since         *time.Time `json:"since"`
 	DeliveryState string     `json:"delivery_state,omitempty"`
-	SharedTopic   bool       `json:"shared_topic,omitempty"` // it is the queue's subscription to the topic of another project that Name gives
+	SharedTopic   bool       `json:"shared_topic,omitempty"`  // it is the queue's subscription to the topic of another project that Name gives
+	MissingQueue  string     `json:"missing_queue,omitempty"` // the name of that queue, if it does not exist
 	GroupFlow
 }
 

@@ -137,7 +137,9 @@ func (l *projectState) queues(now time.Time, queues []domain.QueueStats, rows ma
 			l.unknown = true
 			continue
 		}
-		l.add(topicQueues, string(id), string(id), newQueueEvent(q))
+		if !q.Missing {
+			l.add(topicQueues, string(id), string(id), newQueueEvent(q))
+		}
 		for _, g := range q.Groups {
 			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(now, q, g, rows[g.ID]))
 		}

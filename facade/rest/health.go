@@ -59,6 +59,9 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 		DeliveryState: deliveryState(g.Paused, g.Throttled), GroupFlow: newGroupFlow(sample.Assess(now, q, g, latest), latest),
 		SharedTopic: g.SharedTopic != nil,
 	}
+	if q.Missing {
+		e.MissingQueue = q.Name
+	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n
 	}
@@ -82,7 +85,7 @@ func (a *Adapter) showHealth(c *middleware.Call) error {
 			continue
 		}
 		report.Complete = report.Complete && q.Complete
-		if !q.Unknown {
+		if !q.Unknown && !q.Missing {
 			report.Queues = append(report.Queues, newQueueEvent(q))
 		}
 		for _, g := range q.Groups {

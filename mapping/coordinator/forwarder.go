@@ -248,6 +248,9 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 	if err := f.target.Deliver(f.ctx, b, s, r.Target); b.Refusal == nil {
 		return err
 	}
+	if r.Target.Subscriber != "" {
+		f.g.h.s.n.refusals.note(r.Target.Queue.Project, f.g.ref.Project)
+	}
 	if err := f.shed(b); err != nil && f.ctx.Err() == nil {
 		f.g.h.s.Store.LimitedLog.Warn(f.ctx, "failed to measure a backlog for another project; keeping it", store.ErrAttr(err))
 	}

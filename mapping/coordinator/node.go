@@ -43,6 +43,7 @@ type Node struct {
 
 	forwarding *semaphore.Weighted // see forward.Slots
 	routed     forward.Totals
+	refusals   refusals
 
 	pushSlots            *push.Slots
 	pushed, pushFailures atomic.Int64                  // requests

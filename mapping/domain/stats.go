@@ -25,7 +25,11 @@ type QueueStats struct {
 	Complete  bool // Groups has every group of the queue
 	Unknown   bool // nothing but Ref is known: the queue has no leader at this moment
 
+	// For subscriptions across projects:
+	Account      string // of the queue's project
 	SharedTopics []SharedTopicRef
+	// Missing means that the queue does not exist. The entry only holds a subscription that waits for it, and its ID is made up.
+	Missing bool
 }
 
 // GroupStats is the state of a consumer group at one moment.
@@ -57,6 +61,7 @@ type GroupStats struct {
 
 	// For a subscription across projects:
 	Subscriber  Destination
+	Requested   bool        // the subscriber has created it
 	Redirects   bool        // it has a dead-letter queue
 	Suspended   bool        // a grant is missing, so its messages wait
 	SharedTopic *QueueStats // without its groups; set where the subscribed queue lists the subscription

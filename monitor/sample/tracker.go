@@ -92,8 +92,10 @@ func (t *Tracker) Advance(at time.Time, queues []domain.QueueStats, passed map[S
 			f.Partial[key.Queue] = true
 			continue
 		}
-		sampled[key] = true
-		f.Rows = append(f.Rows, t.queue(at, key, q, passed[SeriesKey{t.project, key.Queue, ""}]))
+		if !q.Missing {
+			sampled[key] = true
+			f.Rows = append(f.Rows, t.queue(at, key, q, passed[SeriesKey{t.project, key.Queue, ""}]))
+		}
 		if !q.Complete {
 			f.Partial[key.Queue] = true
 		}

@@ -32,6 +32,7 @@ type groupHealth struct {
 	HealthSince    *time.Time `json:"health_since"`
 	NeedsAttention bool       `json:"needs_attention"`
 	SharedTopic    bool       `json:"shared_topic,omitempty"`
+	MissingQueue   string     `json:"missing_queue,omitempty"`
 }
 
 var (

@@ -21,7 +21,7 @@ func parsePolicyFile(text string) (string, error) {
 	if content == "" { // a failed command in a pipe must not remove the policy
 		return "", errors.New(`it is empty; use "dms policy delete" to remove a policy`)
 	}
-	if strings.ContainsAny(content[:1], `{["`) {
+	if strings.ContainsAny(content[:1], "{[\"`/") { // also JSON after a code fence or a comment
 		text = strings.Repeat("\n", strings.Count(text[:strings.Index(text, content)], "\n")) + content // errors name the file's lines
 	} else {
 		var err error

@@ -69,13 +69,17 @@ func newStatus() *cobra.Command {
 func (s *session) sharedLines(report healthReport, queues []api.Queue) []statusLine {
 	all := []statusLine{}
 	for _, g := range report.Groups {
-		i := slices.IndexFunc(queues, func(q api.Queue) bool { return q.ID == g.Queue })
-		if !g.SharedTopic || i < 0 || !g.NeedsAttention && g.Available == 0 {
+		if !g.SharedTopic || !g.NeedsAttention && g.Available == 0 {
 			continue
 		}
-		line := statusLine{Queue: queues[i].Name, Group: g.Name, Waiting: g.Available, Dead: g.Dead, groupHealth: &g.groupHealth, label: "from " + g.Name, delivery: "-"}
-		if g.NeedsAttention {
-			line.target = s.sharedTarget(queues[i], g.Name)
+		line := statusLine{Queue: g.MissingQueue, Group: g.Name, Waiting: g.Available, Dead: g.Dead, groupHealth: &g.groupHealth, label: "from " + g.Name, delivery: "-"}
+		if i := slices.IndexFunc(queues, func(q api.Queue) bool { return q.ID == g.Queue }); i >= 0 {
+			line.Queue = queues[i].Name
+			if g.NeedsAttention {
+				line.target = s.sharedTarget(queues[i], g.Name)
+			}
+		} else {
+			line.delivery = "the queue does not exist"
 		}
 		all = append(all, line)
 	}

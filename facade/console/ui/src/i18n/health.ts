@@ -34,6 +34,7 @@ export const health = {
   'reason.paused': ['Delivery is paused with a backlog', 'La livraison est en pause avec un arriéré'],
   'reason.not_confirmed': ['The endpoint has not confirmed the subscription, so it misses every message', 'Le destinataire n’a pas confirmé l’abonnement et manque donc tous les messages'],
   'reason.grant_missing': ['The policy of the topic or of the queue lacks a grant, so messages wait', 'La stratégie de la rubrique ou de la file n’accorde pas l’accès, donc les messages attendent'],
+  'reason.missing_queue': ['The subscribed queue does not exist', 'La file abonnée n’existe pas'],
   'reason.project_held': ['The project is held, so its HTTP targets send nothing', 'Le projet est retenu, donc ses cibles HTTP n’envoient rien'],
   'remedy.dead': ['View dead letters', 'Voir les lettres mortes'],
   'remedy.blocked': ['Unblock', 'Débloquer'],

@@ -19,7 +19,7 @@ import { AllClear, Empty, Failure, Skeleton, useOnly } from '../parts/states';
 import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Attention } from './Attention';
-import { concerns } from './overview';
+import { concerns, missingQueues } from './overview';
 import { rows } from './queues';
 
 const Top = lazy(() => import('./Top'));
@@ -41,7 +41,7 @@ export default function Overview() {
   const [guided, setGuided] = useState<boolean | null>(null);
 
   const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms), [queues.data, health.of, latest.data, alarms.data]);
-  const list = useMemo(() => concerns(all), [all]);
+  const list = useMemo(() => concerns([...all, ...rows(missingQueues(health.answer.data), health.of, undefined, alarms.data?.alarms)]), [all, health.answer.data, health.of, alarms.data]);
   const tight = quotasOf(quota.data).filter(pressure);
   const unavailable = [health.answer, latest, alarms].some((q) => q.isError || (q.isPending && q.errorUpdateCount > 0));
   const unknown = all.filter((r) => r.health === 'unknown').length;

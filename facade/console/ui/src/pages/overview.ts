@@ -1,6 +1,9 @@
 import { worstFirst, type GroupHealth } from '../api/health';
-import type { Queue } from '../api/types';
+import type { HealthReport, Queue } from '../api/types';
 import type { Row } from './queues';
+
+/** The retention of a topic, which applies to the messages that wait there. */
+const topicMinutes = 14 * 24 * 60;
 
 export interface Concern {
   queue: Queue;
@@ -25,3 +28,7 @@ export function concerns(rows: Row[]): Concern[] {
   }
   return [...ofGroups.sort((a, b) => worstFirst(a.group, b.group)), ...ofQueues];
 }
+
+/** missingQueues returns stand-ins for the deleted queues for which the topics of other projects hold messages. */
+export const missingQueues = (report: HealthReport | undefined): Queue[] =>
+  (report?.groups ?? []).flatMap((g) => (g.missing_queue ? [{ id: g.queue_id, name: g.missing_queue, group_count: 0, reservation: topicMinutes } as Queue] : []));

@@ -40,6 +40,7 @@ export function Reason({ queue, group }: { queue: Queue; group: GroupHealth }) {
   return [
     group.health === 'discarding' && t('reason.discarding', { n: group.recently_discarded ?? 0 }),
     group.health === 'expiring' && t('reason.expired', { n: group.recently_expired ?? 0 }),
+    group.missing_queue && t('reason.missing_queue'),
     known(key) && t(key, { keys: group.blocked_keys, dead: group.dead_letters, retention: f.duration(queue.reservation * 60) }),
   ].filter(Boolean).join(' · ');
 }
@@ -48,7 +49,7 @@ export function Reason({ queue, group }: { queue: Queue; group: GroupHealth }) {
 export function TargetError({ group }: { group: GroupHealth }) {
   const project = useProject();
   const groups = useQuery({ ...listGroups(project, group.queue_id), enabled: !group.shared_topic, refetchInterval: useLive().every(10_000) }).data?.groups;
-  const topics = useQuery({ ...listSharedTopics(project, group.queue_id), enabled: group.shared_topic === true }).data?.topics;
+  const topics = useQuery({ ...listSharedTopics(project, group.queue_id), enabled: group.shared_topic === true && !group.missing_queue }).data?.topics;
   const status = group.shared_topic ? topics?.find((s) => s.arn.endsWith(`:${group.name}`))?.status : groups?.find((g) => g.id === group.id)?.target?.status;
   const text = [status?.last_error, status?.last_response].filter(Boolean).join(': ');
   return text && <div className="cell muted clamped" title={text}><Visible text={text} /></div>;
@@ -76,6 +77,7 @@ const remedies: Partial<Record<Health, Key>> = { blocked: 'remedy.blocked', paus
 /** remedy returns the page on which a group's problem is handled. */
 export function remedy(group: GroupHealth): { path: string; label: Key } {
   const queue = `/queues/${group.queue_id}`;
+  if (group.missing_queue) return { path: '/queues/create', label: 'queues.create' };
   if (group.shared_topic) return { path: `${queue}?tab=settings`, label: 'remedy.shared' };
   if (group.health === 'suspended') return { path: `${queue}?tab=settings`, label: 'remedy.policy' };
   if (group.health === 'dead_letters') return { path: `${queue}?tab=dead${group.dead_letter_queue ? '' : `&group=${group.id}`}`, label: 'remedy.dead' };
