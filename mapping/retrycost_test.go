@@ -60,8 +60,8 @@ func TestAPartlyStoredOrderedSendIsCompletedInOrder(t *testing.T) {
 	}
 }
 
+// It is not parallel: all brokers of this package share the control account, so those of other tests would respond in place of its own.
 func TestOneKeyThroughThreeNodesIsStoredOnceWhileTheDelayChanges(t *testing.T) {
-	t.Parallel()
 	p := newProject(t)
 	var nodes []*Broker
 	for i := range 3 {

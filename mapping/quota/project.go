@@ -27,11 +27,10 @@ const (
 type Node interface {
 	Project(context.Context, tenancy.ProjectID) (tenancy.Project, error)
 	NodeCount() int
-	ConnectedPeers() int
 	Held(tenancy.ProjectID) (int64, error)
 	MaxUsage(context.Context, tenancy.ProjectID) (int64, error)
 	HasSpace(size int64) bool
-	ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool
+	ReclaimOnAll(context.Context, tenancy.ProjectID) (freeing bool)
 	AnnounceUsage(tenancy.ProjectID, int64)
 }
 

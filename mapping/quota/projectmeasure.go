@@ -64,7 +64,7 @@ func (q *Project) measure(ctx context.Context, after time.Time, reclaim bool) er
 		return context.Cause(ctx)
 	}
 	m := measurement{began: time.Now(), reclaimed: reclaim}
-	m.freeing = reclaim && q.config.Node.ReclaimOnAll(ctx, q.config.ID, q.config.Node.NodeCount(), q.config.Node.ConnectedPeers())
+	m.freeing = reclaim && q.config.Node.ReclaimOnAll(ctx, q.config.ID)
 	q.mu.Lock()
 	included := q.since - q.inFlight
 	q.mu.Unlock()

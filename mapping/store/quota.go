@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/quota"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -35,17 +36,36 @@ var claimsKey = schema.LockKey("storage")
 
 // openQuota sets s.Quota, and subscribes it to the claims of other nodes.
 func (s *Project) openQuota() error {
-	node := struct {
-		Projects
-		Cluster
-		Capacity
-		Coordinators
-	}{s.Host.Projects, s.Host.Cluster, s.Host.Capacity, s.Host.Coordinators}
 	s.Quota = quota.NewProject(s.Base, quota.Config{
-		ID: s.ID, Node: node, Account: s.Account, Claims: claimsRecord{s.Records}, Log: s.Log, Spawn: s.Spawn, ToError: ToError,
+		ID: s.ID, Node: quotaNode{s.Host}, Account: s.Account, Claims: claimsRecord{s.Records}, Log: s.Log, Spawn: s.Spawn, ToError: ToError,
 	})
 	_, err := s.Account.Conn.Subscribe(schema.WakeCtl+claimsKey, func(m *nats.Msg) { s.Quota.ReceiveClaims(m.Data) })
 	return err
+}
+
+// quotaNode implements quota.Node.
+type quotaNode struct{ host *Host }
+
+func (n quotaNode) Project(ctx context.Context, id tenancy.ProjectID) (tenancy.Project, error) {
+	return n.host.Projects.Project(ctx, id)
+}
+
+func (n quotaNode) NodeCount() int { return n.host.Cluster.NodeCount() }
+
+func (n quotaNode) Held(id tenancy.ProjectID) (int64, error) { return n.host.Capacity.Held(id) }
+
+func (n quotaNode) MaxUsage(ctx context.Context, id tenancy.ProjectID) (int64, error) {
+	return n.host.Capacity.MaxUsage(ctx, id)
+}
+
+func (n quotaNode) HasSpace(size int64) bool { return n.host.Capacity.HasSpace(size) }
+
+func (n quotaNode) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID) (freeing bool) {
+	return n.host.Coordinators.ReclaimOnAll(ctx, id, n.NodeCount(), n.host.Cluster.ConnectedPeers())
+}
+
+func (n quotaNode) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
+	n.host.Coordinators.AnnounceUsage(id, bytes)
 }
 
 // claimsRecord implements quota.ClaimsRecord.
