@@ -346,6 +346,12 @@ func (a twoAPIs) testDeadQueuePermissions() {
 	blind.rest.Must(403, "POST", queue+"/purge", `{"source":"dead_letters","filter":"body == 'm'","dry_run":true}`, nil)
 	blind.rest.Must(202, "POST", dead+"/redrive", `{"target":"group"}`, nil)
 	a.equal("body", a.take("jobs").Body, "m")
+
+	a.deadLetter("jobs", "processed")
+	a.awaitLetters(queue, "", "processed")
+	consumer := a.restWith("jobs consume", "dlq consume")
+	consumer.rest.Must(200, "POST", ack, fmt.Sprintf(`{"message":[{"handler":"%s:2"}]}`, path.Base(dead)), nil)
+	a.awaitLetters(queue, "", "")
 }
 
 func (a twoAPIs) testDeadQueuePolicies() {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dms/facade/api"
 	"dms/facade/apierror"
@@ -100,6 +101,8 @@ func (q *queueMove) store(ctx context.Context, all []*message) error {
 	e, ok := errors.AsType[*client.Error](err)
 	switch {
 	case !ok || !is(e.Code, errcode.BadFields) && !is(e.Code, errcode.MessageTooBig):
+		return err
+	case strings.Contains(e.Message, "dead_letter_source"): // the problem is not in the content of a message
 		return err
 	case len(send) > 1:
 		if err := q.store(ctx, send[:len(send)/2]); err != nil {
