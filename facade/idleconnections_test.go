@@ -101,7 +101,8 @@ func TestIdleConnectionsAreKept(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, TLS %t", name, secure), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					responses, closed := serveWithPauses(t, secure, c.pieces...)
-					if responses != c.answers || closed.Round(s) != c.closed {
+					// net/http keeps a connection with an unread body for half a second more, so that the client can read the response.
+					if responses != c.answers || closed.Truncate(s) != c.closed {
 						t.Errorf("responses %q and closed after %v, want %q and %v", responses, closed, c.answers, c.closed)
 					}
 				})

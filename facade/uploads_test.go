@@ -296,7 +296,8 @@ func TestUnauthenticatedBodiesHaveAShorterTimeout(t *testing.T) {
 				t.Fatal(err)
 			}
 			response, err := io.ReadAll(near)
-			if after := time.Since(begin).Round(time.Second); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 "+c.response) || after != c.after {
+			// net/http keeps a connection with an unread body for half a second more, so that the client can read the response.
+			if after := time.Since(begin).Truncate(time.Second); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 "+c.response) || after != c.after {
 				t.Errorf("%s as %q: %.20q after %s, %v, want %s after %s", c.path, c.token, response, after, err, c.response, c.after)
 			}
 			close(l)
