@@ -16,8 +16,9 @@ SEED ?= 0
 FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
-# P is the number of packages tested at once, besides two of e2e. On two cores, more would starve their clusters.
-P ?= 3
+# P is the number of the main module's packages that are tested at once; e2e runs half as many beside them. Most packages run
+# clusters of three nodes, whose requests time out if they get too little CPU time, so the default is one package for each core.
+P ?= $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
 LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/node ./deploy/engine ./tenancy/accounts
 
@@ -95,13 +96,13 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 	@exec bin/dms dev
 
 # A pipeline tests both modules concurrently; unlike a background job, it stops on Ctrl-C.
-# The build comes first, so that they do not both compile the same packages.
+# All code and tests are compiled first, so that the compiler does not starve the clusters of running tests.
 # GOGC saves CPU time in the compiler and the linker. The tests keep the default, because their heaps would grow to gigabytes.
 .PHONY: test
 test: export GOFLAGS += '-toolexec=env GOGC=400'
 test: tools ## Run the unit, cluster and API tests (needs only Go)
-	@go build -buildvcs=false ./...
-	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 2 ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
+	@for m in $(MODULES); do go list -C $$m -buildvcs=false -export -test ./... >/dev/null; done
+	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p $$((($(P) + 1) / 2)) ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
 check: lint-go ci-selftest lint-js console-test ## Run the linters and the console's unit tests
