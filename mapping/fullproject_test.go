@@ -10,6 +10,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -43,7 +44,7 @@ func sendWhenThereIsRoom(t testing.TB, b *Broker, queue domain.QueueRef, m domai
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		sent, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{m}})
-		if store.NoSpace(err) {
+		if quota.NoSpace(err) {
 			return err.Error()
 		}
 		if err != nil || sent[0].Err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/store"
+	"dms/mapping/quota"
 	"dms/tenancy/base/errcode"
 )
 
@@ -19,7 +19,7 @@ func fillQueue(t *testing.T, b *Broker, queue domain.QueueRef, delay time.Durati
 	t.Helper()
 	for ; n < 100; n++ {
 		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(tenKB), Delay: delay}}})
-		if errors.Is(err, store.ErrQueueFull) {
+		if errors.Is(err, quota.ErrQueueFull) {
 			wantCode(t, err, errcode.QuotaExceeded)
 			return n
 		} else if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -285,7 +286,7 @@ func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []dom
 		return 0, err
 	}
 	settle, err := r.s.store.Quota.ReserveMove(ctx, size)
-	if store.NoSpace(err) && len(out) > 1 {
+	if quota.NoSpace(err) && len(out) > 1 {
 		return r.storeMoved(ctx, target, all[:len(out)/2])
 	}
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -176,7 +177,7 @@ func (r *redrive) storeAt(ctx context.Context, to destination, letters []jsclien
 		size += int64(len(out[i].Message.Data)) + store.RecordOverhead
 	}
 	settle, err := r.s.store.Quota.ReserveMove(ctx, size)
-	if half := len(letters) / 2; store.NoSpace(err) && half > 0 && r.Request.Holder != nil { // each move lets the queue free some space
+	if half := len(letters) / 2; quota.NoSpace(err) && half > 0 && r.Request.Holder != nil { // each move lets the queue free some space
 		if started, err = r.storeAt(ctx, to, letters[:half], announce); err == nil {
 			_, err = r.storeAt(ctx, to, letters[half:], announce)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -170,7 +171,7 @@ func (s *session) reserve(ctx context.Context, q *store.Queue, size int64, inPro
 
 // mayBeRetry reports whether a rejected send could repeat a stored one. The caller must check: a rejection means nothing is stored.
 func mayBeRetry(req domain.Send, rejection error) bool {
-	return req.Deduplicated() && (req.Rejection != nil || store.NoSpace(rejection) || store.Has(rejection, errcode.BadMessageTag))
+	return req.Deduplicated() && (req.Rejection != nil || quota.NoSpace(rejection) || store.Has(rejection, errcode.BadMessageTag))
 }
 
 // resolveDuplicates lets the stored messages of a rejected send succeed, by their deduplication IDs. Without any, the send fails.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -89,7 +90,7 @@ func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Se
 		}
 		size := seriesSize(req, rest)
 		settle, err = s.reserve(ctx, q, size, func() (func(), error) { return s.store.Quota.ReserveSeries(ctx, size, begun) })
-		if begun && (store.Has(err, errcode.QuotaExceeded) || errors.Is(err, store.ErrQueueFull)) { // a rejection would imply that nothing is stored
+		if begun && (store.Has(err, errcode.QuotaExceeded) || errors.Is(err, quota.ErrQueueFull)) { // a rejection would imply that nothing is stored
 			return errcode.Errorf(errcode.Unavailable, "the request is partly stored, and the project's storage quota or the queue has no room for the rest; retry it")
 		}
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/forward"
 	"dms/mapping/groupstate"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -94,7 +95,7 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 		maxCount = deadLetterConcurrency
 		if !slices.Contains(stored, true) {
 			pause := backoff.Next()
-			if store.NoSpace(err) {
+			if quota.NoSpace(err) {
 				pause, maxCount = quotaRetryPause, 1
 			}
 			h.unlocked(func() {

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/forward"
 	"dms/mapping/groupstate"
+	"dms/mapping/quota"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -133,7 +134,7 @@ func (f *forwarder) run() {
 		}
 		var leased bool
 		switch leased, err = f.attempt(err != nil); {
-		case store.NoSpace(err):
+		case quota.NoSpace(err):
 			f.pause(quotaRetryPause, nil)
 		case err != nil:
 			failures++

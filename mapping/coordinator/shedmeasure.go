@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"dms/mapping/domain"
@@ -15,8 +14,6 @@ import (
 const (
 	// One read for sizes returns at most this many messages and bytes.
 	sizeScanMessages, sizeScanBytes = 256, 1 << 20
-	// recordFraming is what JetStream's file store counts for a message besides its subject, header and payload.
-	recordFraming = 34
 )
 
 // aboveShedLevel returns by how many bytes a usage exceeds 90% of its limit.
@@ -27,23 +24,8 @@ func (s *Manager) excessOverQuota(ctx context.Context) (int64, error) {
 	if _, tight, err := s.Store.Quota.Pressure(ctx); err != nil || !tight { // an estimate may only spare the measurement
 		return 0, err
 	}
-	names, err := s.Store.Account.Names(ctx, ">")
-	if err != nil {
-		return 0, err
-	}
-	infos, err := s.Store.Account.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !schema.CountsTowardsQuota(name) }))
-	if err != nil {
-		return 0, err
-	}
-	var used int64
-	for _, info := range infos {
-		used += int64(info.State.Bytes)
-	}
-	project, err := s.Store.Host.Projects.Project(ctx, s.Store.ID)
-	if err != nil {
-		return 0, err
-	}
-	return aboveShedLevel(used, project.Limits.StoredBytes), nil
+	used, limit, err := s.Store.Quota.Measure(ctx)
+	return aboveShedLevel(used, limit), err
 }
 
 // excessOverMaxBytes is excessOverQuota for the queue's max_bytes, which does not count removed messages that are still stored.
@@ -95,21 +77,17 @@ type storedMessage struct {
 	bytes int64
 }
 
-func storedBytes(m jsclient.Message) int64 {
-	return int64(recordFraming + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
-}
-
 // scanStream calls f with the messages from first to last in a queue's stream, until it returns false.
 func (s *Manager) scanStream(ctx context.Context, id domain.QueueID, first, last uint64, f func(storedMessage) bool) error {
 	return s.scanSizes(ctx, schema.StreamName(id), ">", first, func(m jsclient.Message) bool {
-		return m.Seq <= last && f(storedMessage{id, m.Seq, m.Stored, storedBytes(m)}) && m.Seq < last
+		return m.Seq <= last && f(storedMessage{id, m.Seq, m.Stored, m.StoredSize()}) && m.Seq < last
 	})
 }
 
 // scanCopies is scanStream for the messages that were copied to schema.SpillStream.
 func (s *Manager) scanCopies(ctx context.Context, id domain.QueueID, f func(storedMessage) bool) error {
 	err := s.scanSizes(ctx, schema.SpillStream, schema.CopiesFilter(id), 1, func(m jsclient.Message) bool {
-		bytes := storedBytes(m)
+		bytes := m.StoredSize()
 		original, err := schema.OriginalOf(m)
 		return err != nil || f(storedMessage{id, original.Seq, original.Stored, bytes})
 	})

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/groupstate"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
-	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -77,7 +77,7 @@ func (h *Coordinator) spill(ctx context.Context) (pinned bool, err error) {
 	}
 	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
 	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
-	h.locked(func() { h.space.cannotCopy = store.NoSpace(failed) && len(c.seqs) == 0 })
+	h.locked(func() { h.space.cannotCopy = quota.NoSpace(failed) && len(c.seqs) == 0 })
 	if err := h.removeSettled(ctx, settled, c); err != nil {
 		return true, err
 	}
@@ -95,7 +95,7 @@ func (h *Coordinator) choosePrefix(ctx context.Context, e RetainedRange, settled
 	if !started {
 		return 0, nil
 	}
-	quota, tight, err := h.s.Store.Quota.Pressure(ctx)
+	limit, tight, err := h.s.Store.Quota.Pressure(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -112,7 +112,7 @@ func (h *Coordinator) choosePrefix(ctx context.Context, e RetainedRange, settled
 		}
 		state.measured, state.meanSize = end, info.State.Bytes/max(info.State.Msgs, 1)
 	}
-	if freed*state.meanSize < uint64(min(quota/quotaShare, enoughBytes)) {
+	if freed*state.meanSize < uint64(min(limit/quotaShare, enoughBytes)) {
 		return 0, nil
 	}
 	return end, nil

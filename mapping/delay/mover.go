@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -145,7 +146,7 @@ func (m *Mover) run(ctx context.Context) {
 			}
 			m.config.Warn.Warn(ctx, "failed to move due messages into their queue; retrying", store.ErrAttr(err))
 			next = time.Now().Add(time.Second)
-			if store.NoSpace(store.ToError(err)) {
+			if quota.NoSpace(store.ToError(err)) {
 				next = time.Now().Add(quotaRetryPause)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/policy"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -123,7 +124,7 @@ func (t *QueueTarget) storeOrRedirect(ctx context.Context, b *Batch, s Selector,
 
 // isFull reports whether a measurement has shown that a queue is at its max_bytes. An estimate only delays messages.
 func isFull(err error) bool {
-	return errors.Is(err, store.ErrQueueFull) && store.Has(err, errcode.QuotaExceeded)
+	return errors.Is(err, quota.ErrQueueFull) && store.Has(err, errcode.QuotaExceeded)
 }
 
 // deadLetterQueue returns the target's dead-letter queue, or nil if it is missing or its policy denies the delivery.

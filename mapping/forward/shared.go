@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/policy"
+	"dms/mapping/quota"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -54,7 +55,7 @@ func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, t
 		return b.refuse(reasonNotShared)
 	case store.Has(err, errcode.QuotaExceeded):
 		return b.refuse(reasonFull)
-	case errors.Is(err, store.ErrQueueFull): // no measurement has confirmed it
+	case errors.Is(err, quota.ErrQueueFull): // no measurement has confirmed it
 		return errcode.Errorf(errcode.Unavailable, "%s", reasonFull)
 	case errors.Is(err, tenancy.ErrFrozen):
 		return b.refuse(reasonFrozen)

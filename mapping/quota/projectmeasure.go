@@ -100,6 +100,17 @@ func (q *Project) sumStreams(ctx context.Context, m *measurement) error {
 	return nil
 }
 
+// Measure returns the project's usage according to the leaders of its streams, and its quota. Unlike the measurements for writes, it is
+// neither shared nor paced, so the caller must limit how often it calls.
+func (q *Project) Measure(ctx context.Context) (used, limit int64, err error) {
+	var m measurement
+	if err := q.sumStreams(ctx, &m); err != nil {
+		return 0, 0, err
+	}
+	project, err := q.config.Node.Project(ctx, q.config.ID)
+	return m.bytes, project.Limits.StoredBytes, err
+}
+
 // RaiseEstimate raises this node's estimate to another node's measurement. That node takes a new share of the free
 // quota after each measurement, so the shares of the others must shrink.
 func (q *Project) RaiseEstimate(bytes int64) {

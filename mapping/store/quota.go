@@ -88,9 +88,3 @@ func (h *Host) CountPurgedEarly(n uint64) { h.purgedEarly.Add(n) }
 
 // PurgedEarly returns the number of messages that were purged within their deduplication window to free space.
 func (h *Host) PurgedEarly() uint64 { return h.purgedEarly.Load() }
-
-// Aliases until the callers are renamed.
-var (
-	ErrQueueFull = quota.ErrQueueFull
-	NoSpace      = quota.NoSpace
-)
