@@ -42,6 +42,9 @@ func (a *Adapter) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.
 		item.DeadLetterQueue = dead
 	}
 	item.Backlog, item.Paused, item.Status = t.Group.Available, r.Delivery.Paused, newRoutingItem(c, t.Group).Target.Status
+	if o := t.Group.Outcomes; o != nil && item.Status != nil { // the subscriber has no other count of its losses that survives a failover
+		item.Status.Discarded = max(item.Status.Discarded, o.Discarded)
+	}
 	return item
 }
 

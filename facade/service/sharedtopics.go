@@ -90,7 +90,7 @@ func (s *Service) SharedTopics(c *middleware.Call, queue domain.QueueRef, name s
 			var groups []domain.Group
 			topic, err := s.Broker.FindShared(c.Context(), s.Tenants.OfAccount(t.ARN.Account), domain.TopicPrefix+t.ARN.Topic, r, true, true)
 			if err == nil {
-				_, groups, err = s.Broker.Groups(c.Context(), topic, domain.GroupView{Counters: true})
+				_, groups, err = s.Broker.Groups(c.Context(), topic, domain.GroupView{Counters: true, Outcomes: true})
 			}
 			if i := s.indexOfQueue(c, groups, name); i >= 0 {
 				t.Group = groups[i]
