@@ -5458,15 +5458,16 @@ components:
       description: Replaces the group's delivery policy. Only an omitted `paused` keeps its value.
       additionalProperties: false
       properties:
-        paused: {type: boolean}
-        rate: {type: number}
-        max_in_flight: {type: integer}
+        paused: {type: boolean, description: 'Stops deliveries to the group.'}
+        rate: {type: number, description: 'Messages a second for the whole group. 0 is no limit.'}
+        max_in_flight: {type: integer, description: 'The most messages that the group has in flight. 0 is no limit.'}
         retry:
+          description: 'The delay after a failure or timeout, which doubles each time.'
           type: object
           additionalProperties: false
           properties:
-            min_seconds: {type: integer}
-            max_seconds: {type: integer}
+            min_seconds: {type: integer, description: 'The first delay. Defaults to 1.'}
+            max_seconds: {type: integer, description: 'The longest delay. Defaults to 600, or to `min_seconds` if that is more.'}
     GroupChange:
       type: object
       additionalProperties: false
@@ -6687,7 +6688,7 @@ components:
       type: object
       additionalProperties: false
       properties:
-        format: {type: integer, minimum: 1, maximum: 2}
+        format: {type: integer, minimum: 1, maximum: 2, description: 'The version of the file format. Exports write 2.'}
         owner: {type: string, description: Marks the objects that the file creates. Only these are pruned.}
         source: {type: string, description: 'The text of a file that declares `variables` or `secrets`. Send only `values` with it.'}
         values: {type: object, additionalProperties: {type: string}, description: 'The value of each name that `source` declares.'}
@@ -6714,13 +6715,13 @@ components:
       properties:
         name: {type: string}
         external: {type: boolean, description: 'The file only adds groups to the queue, and never owns it.'}
-        queue_mode: {type: string, enum: [NORMAL, FIFO]}
+        queue_mode: {type: string, enum: [NORMAL, FIFO], description: 'A standard or a FIFO queue. It is fixed at creation.'}
         description: {type: string}
-        retention_hours: {type: integer, minimum: 1, maximum: 336}
-        keep: {type: string, enum: [retention, until_consumed]}
+        retention_hours: {type: integer, minimum: 1, maximum: 336, description: 'Messages expire after this time, even if unconsumed.'}
+        keep: {type: string, enum: [retention, until_consumed], description: 'Whether acknowledged messages stay until they expire, or only until every group has consumed them.'}
         max_bytes: {type: [integer, string], description: 'Bytes, or a size such as 512MiB. 0 is no limit.'}
-        redrive_policy: {type: string, enum: [enable, disable]}
-        max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 0 disables dead-lettering.}
+        redrive_policy: {type: string, enum: [enable, disable], description: 'Turns dead-lettering on or off. `enable` needs `max_consume_count`.'}
+        max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 'Failed attempts after which a message becomes a dead letter, at most 100 on a REST queue. 0 disables dead-lettering.'}
         dead_letter_queue: {type: string, description: Name of the SQS dead-letter queue.}
         subscribes_to:
           type: array
@@ -6731,19 +6732,20 @@ components:
             required: [topic]
             properties:
               topic: {type: string, description: The topic's ARN.}
-              attributes: {type: object}
-              dead_letter_queue: {type: string}
+              attributes: {type: object, description: 'Attributes of the subscription, as in the SNS action Subscribe.'}
+              dead_letter_queue: {type: string, description: 'Name of the subscription''s dead-letter queue.'}
         kind:
           type: string
           enum: [rest, sqs]
           description: By default, `sqs_attributes`, `dead_letter_queue` or a name that ends in `.fifo` make a new queue an SQS queue.
-        sqs_attributes: {type: object, additionalProperties: {type: string}}
+        sqs_attributes: {type: object, additionalProperties: {type: string}, description: 'Attributes as in the SQS action CreateQueue.'}
         sqs_group: {type: boolean, description: Create the consumer group of SQS clients. The default is true for SQS queues.}
         sqs_group_name:
           type: string
           enum: [sqs, sqs-clients]
           description: The name of that group, if it is created. The default is `sqs` unless that name is taken.
         groups:
+          description: 'Consumer groups.'
           type: array
           items:
             type: object
@@ -6766,7 +6768,7 @@ components:
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
                   raw: {$ref: '#/components/schemas/TargetRaw'}
-        tags: {type: object, additionalProperties: {type: string}}
+        tags: {type: object, additionalProperties: {type: string}, description: 'Queue tags, as keys and values.'}
     TopicDefinition:
       type: object
       additionalProperties: false
@@ -6775,7 +6777,7 @@ components:
         name: {type: string}
         external: {type: boolean, description: 'The file only adds subscriptions and groups to the topic, and never owns it.'}
         region: {type: string, description: Region of the TopicArn in envelopes.}
-        attributes: {type: object, additionalProperties: {type: string}}
+        attributes: {type: object, additionalProperties: {type: string}, description: 'Attributes as in the SNS action CreateTopic.'}
         subscriptions:
           type: array
           items:
@@ -6783,13 +6785,13 @@ components:
             additionalProperties: false
             description: Has either `queue` or `url`.
             properties:
-              queue: {type: string}
-              url: {type: string}
-              dead_letter_queue: {type: string}
+              queue: {type: string, description: 'Name of the subscribed queue.'}
+              url: {type: string, description: 'An endpoint that expects the requests of Amazon SNS. It must confirm the subscription.'}
+              dead_letter_queue: {type: string, description: 'Name of the subscription''s dead-letter queue.'}
               delivery: {$ref: '#/components/schemas/DeliveryDefinition'}
-              attributes: {type: object, additionalProperties: {type: string}}
-        groups: {type: array, items: {type: object}, description: 'Consumer groups other than subscriptions, as in QueueDefinition.'}
-        tags: {type: object, additionalProperties: {type: string}}
+              attributes: {type: object, additionalProperties: {type: string}, description: 'Attributes as in the SNS action Subscribe, such as `RawMessageDelivery` and `FilterPolicy`.'}
+        groups: {type: array, items: {type: object}, description: 'Consumer groups other than subscriptions, with the fields of a queue''s groups.'}
+        tags: {type: object, additionalProperties: {type: string}, description: 'Tags, as keys and values.'}
     AlarmDefinition:
       type: object
       additionalProperties: false
@@ -6799,15 +6801,16 @@ components:
         description: {type: string}
         queue: {type: string, description: Queue name.}
         group: {type: string, description: Consumer group name.}
-        metric: {type: string}
-        comparison: {type: string, enum: [">", ">=", "<", "<="]}
-        threshold: {type: number}
-        for_seconds: {type: number}
-        resolve_threshold: {type: number}
-        resolve_for_seconds: {type: number}
-        severity: {type: string, enum: [critical, major, minor, info]}
-        enabled: {type: boolean}
+        metric: {type: string, description: 'An identifier from the list of metrics. A new alarm needs it.'}
+        comparison: {type: string, enum: [">", ">=", "<", "<="], description: 'How the metric is compared with `threshold`. A new alarm needs it.'}
+        threshold: {type: number, description: 'A new alarm needs it.'}
+        for_seconds: {type: number, description: 'How long the comparison must hold before the alarm fires. The default is 0.'}
+        resolve_threshold: {type: number, description: 'The threshold at which a firing alarm resolves. The default is `threshold`.'}
+        resolve_for_seconds: {type: number, description: 'How long the metric must stay resolved before the alarm resolves. The default is 0.'}
+        severity: {type: string, enum: [critical, major, minor, info], description: 'The default is `major`.'}
+        enabled: {type: boolean, description: 'The default is true.'}
         webhooks:
+          description: 'Up to three URLs to notify. The list replaces the alarm''s own.'
           type: array
           items:
             type: object
