@@ -179,3 +179,26 @@ func TestAMeasurementReadsOnlyWhatItNeeds(t *testing.T) {
 	add(100)
 	expect("a few more", false, 0)
 }
+
+// staleCount is a model whose count comes from a replica that has not applied the latest deletions.
+type staleCount struct {
+	*model
+	count uint64
+}
+
+func (s staleCount) Count(context.Context, string, string, uint64) (uint64, error) {
+	return s.count, nil
+}
+
+func TestAStaleCountDoesNotChargeTheMessagesOfOtherQueues(t *testing.T) {
+	const limit = 1 << 20
+	m := &model{}
+	for range 10 {
+		m.delay.add("other", len(filler))
+	}
+	m.delay.add("own", 1)
+	got, _, err := new(queueSizes).measure(t.Context(), staleCount{m, 11}, limit)
+	if err != nil || got.Least > m.size() {
+		t.Errorf("measured %+v, want %d; %v", got, m.size(), err)
+	}
+}

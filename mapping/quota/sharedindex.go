@@ -5,20 +5,17 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// largestStored bounds the size of a stored message with its subject and headers.
-const largestStored = schema.LargestPayload + 64<<10
-
 // sharedIndex measures one queue's messages in a stream that it shares with other queues. Messages arrive at the end, where each is read
 // once, and the sum of all that were read is an upper bound. Messages are deleted anywhere and without notice. A count shows how many are
 // gone, which gives a lower bound. Blocks are read again only while the two bounds are too far apart.
 //
-// The count comes from any replica. One that lags has too few messages, which can only lower the lower bound.
+// The count comes from any replica, so it may lack new messages and include deleted ones. It therefore says nothing about the stream's
+// total size: the lower bound consists only of messages that were read.
 type sharedIndex struct {
 	created time.Time     // of the stream; a restore replaces it
 	end     uint64        // all messages up to this sequence have been read
@@ -85,8 +82,7 @@ func (x *sharedIndex) measure(ctx context.Context, source selection, e effort) (
 
 // size returns the size of the queue's messages, given the state of the whole stream and their number.
 func (x *sharedIndex) size(state jetstream.StreamState, stored uint64) Size {
-	others := int64(state.Msgs - min(stored, state.Msgs))
-	size := Size{Least: max(int64(state.Bytes)-others*largestStored, 0), Most: int64(state.Bytes)}
+	size := Size{Most: int64(state.Bytes)}
 	if x.end < state.LastSeq {
 		return size
 	}
@@ -96,7 +92,7 @@ func (x *sharedIndex) size(state jetstream.StreamState, stored uint64) Size {
 	}
 	deleted := int64(read.count - min(stored, read.count))
 	size.Most = min(size.Most, read.bytes)
-	size.Least = min(max(size.Least, read.bytes-deleted*read.largest), size.Most)
+	size.Least = min(max(0, read.bytes-deleted*read.largest), size.Most)
 	return size
 }
 
