@@ -137,7 +137,7 @@ func TestClientCommands(t *testing.T) {
 		"show": testShowByID, "tail": testTailReportsMissedMessages,
 		"policy": testDeliveryPolicy, "webhooklists": testWebhookLists,
 		"attributes": testQueueUpdateSetsSQSAttributes, "dedup": testSendDeduplicates,
-		"topic": testTopicCommands, "views": testViews, "tailfilter": testTailFilter,
+		"topic": testTopicCommands, "views": testViews, "tailfilter": testTailFilter, "prompts": testPromptsCountMessages,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		run(name, test)

@@ -31,17 +31,29 @@ func (s *session) describeContents(q api.Queue) string {
 }
 
 // describeOlder says how many messages of a queue a retention period would delete now. Counting them needs the inspect permission.
+// It subtracts sequences, and consumed messages can leave gaps between those, so it is a bound.
 func (s *session) describeOlder(q api.Queue, retention time.Duration) string {
-	query := url.Values{"from_time": {time.Now().Add(-retention).UTC().Format(time.RFC3339)}, "limit": {"1"}, "include_last_sequence": {"true"}}
-	var kept api.Page
-	if err := s.Call(s.cmd.Context(), http.MethodGet, "/queues/"+q.ID+"/messages?"+query.Encode(), nil, &kept); err != nil {
-		return "up to " + Counted(q.Messages, "message")
+	cutoff := time.Now().Add(-retention).UTC().Format(time.RFC3339Nano)
+	last, err := s.peekSequence(q, url.Values{"order": {"newest"}, "from_time": {cutoff}})
+	if err == nil && last == 0 {
+		return fmt.Sprintf("up to 0 of %d", q.Messages)
 	}
 	older := q.Messages
-	if len(kept.Messages) > 0 {
-		older -= int64(api.Value(kept.LastSequence) - kept.Messages[0].Sequence + 1)
+	if first, err := s.peekSequence(q, url.Values{}); err == nil && 0 < first && first <= last {
+		older = min(older, int64(last-first+1))
 	}
-	return fmt.Sprintf("about %d of %d", max(older, 0), q.Messages)
+	return fmt.Sprintf("up to %d of %d", older, q.Messages)
+}
+
+// peekSequence returns the sequence of the first message that a peek finds, or 0 if it finds none.
+func (s *session) peekSequence(q api.Queue, query url.Values) (uint64, error) {
+	query.Set("limit", "1")
+	var page api.Page
+	err := s.Call(s.cmd.Context(), http.MethodGet, "/queues/"+q.ID+"/messages?"+query.Encode(), nil, &page)
+	if err != nil || len(page.Messages) == 0 {
+		return 0, err
+	}
+	return page.Messages[0].Sequence, nil
 }
 
 // describeConsumed says how many messages of a queue all its groups have acknowledged. The groups' backlogs can differ, so it is a bound.
