@@ -252,6 +252,26 @@ test('a new queue keeps its retention between SQS and REST', async () => {
   expect((await queueNamed('kept'))?.reservation).toBe(120);
 });
 
+test('settings that delete messages are saved only after a dialog that counts them', async () => {
+  const { queue, group } = await w.queueWithGroup('trimmed');
+  await w.api(`/queues/${queue}/messages`, { messages: [{ body: 'a' }, { body: 'b' }, { body: 'c' }] });
+  await w.api(`/queues/${queue}/groups/${group}/messages/1/skip`, {});
+  await go(`/queues/${queue}?tab=settings`);
+  await s.fill(/^Retention/, '1');
+  await s.role('checkbox', /^Delete consumed messages/).check();
+  await s.click('Save changes');
+  await s.shows(/^Messages older than .* Up to 0 of 3 messages/, s.dialog);
+  await s.shows(/have acknowledged .* Up to 1 of 3 messages/, s.dialog);
+  expect(await barriers(s.page)).toEqual([]);
+  await s.confirm('Cancel');
+  expect((await queueNamed('trimmed'))?.reservation).toBe(3 * 1440);
+  await s.click('Save changes');
+  await s.shows('Up to 1 of 3 messages', s.dialog);
+  await s.confirm('Save changes');
+  await s.shows('The queue was updated');
+  expect(await queueNamed('trimmed')).toMatchObject({ reservation: 1440, keep: 'until_consumed' });
+});
+
 test("a subscription's dead-letter queue can be removed, and a webhook can get only the body", async () => {
   const { url, requests } = await endpoint();
   await w.api('/definitions', { queues: ['inbox', 'lost'], topics: [{ name: 'news', subscriptions: [{ queue: 'inbox', dead_letter_queue: 'lost' }] }] });

@@ -63,7 +63,9 @@ test('a topic is shared, and the other project subscribes a queue', async () => 
   await w.api(`/topics/${topic.id}`, { attributes: { Policy: '' } }, 'PATCH');
   await shows('No longer allowed by the topic');
   await shows('The policy of the topic or of the queue lacks a grant, so messages wait');
+  await w.api(`/queues/${topic.id}/messages`, { messages: [{ body: 'order 18' }] });
   await click(`Delete: ${arn}`);
+  await shows('It has a backlog of 1 message.');
   await dialog().getByRole('textbox').fill('orders');
   await confirm('Delete');
   await shows('No subscriptions');

@@ -18,6 +18,7 @@ export const topics = {
   'subscriptions.none': ['No subscriptions', 'Aucun abonnement'],
   'subscriptions.nonetext': ['A subscription gets only the messages that are published after its creation.', 'Un abonnement ne reçoit que les messages publiés après sa création.'],
   'subscriptions.delete': ['Delete subscription', 'Supprimer l’abonnement'],
+  'subscriptions.deletecount': ['It has a backlog of {backlog, plural, one {# message} other {# messages}}.', 'Il a un arriéré de {backlog, plural, one {# message} other {# messages}}.'],
   'subscriptions.deletetext': ['Its undelivered messages and dead letters will be deleted. Delivered messages are not affected.', 'Ses messages non livrés et ses lettres mortes seront supprimés. Les messages livrés ne sont pas affectés.'],
   'subscriptions.deleted': ['Subscription {name} was deleted.', 'L’abonnement {name} a été supprimé.'],
   'subscribe.title': ['Subscribe', 'Abonner'],

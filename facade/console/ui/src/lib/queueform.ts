@@ -74,3 +74,26 @@ export function changes(before: QueueForm, after: QueueForm, sqs: boolean): { at
   }
   return { attributes, rest };
 }
+
+/** Deletions are the stored messages that a change of settings deletes at once. */
+export interface Deletions {
+  /** The new retention in seconds if it is shorter, or else 0. */
+  olderThan: number;
+  consumed: boolean;
+}
+
+/** deletionsOf returns undefined if the change deletes nothing. */
+export function deletionsOf(before: QueueForm, after: QueueForm): Deletions | undefined {
+  const olderThan = secondsOf(after) < secondsOf(before) ? secondsOf(after) : 0;
+  const consumed = after.untilConsumed && !before.untilConsumed;
+  return olderThan > 0 || consumed ? { olderThan, consumed } : undefined;
+}
+
+/** mostOlder bounds the messages from the first sequence to the last, which can have gaps. last is 0 if no message is old enough. */
+export function mostOlder(total: number, first: number, last: number): number {
+  if (last === 0) return 0;
+  return first <= last ? Math.min(total, last - first + 1) : total;
+}
+
+/** mostConsumed bounds the messages that all groups have acknowledged. */
+export const mostConsumed = (total: number, backlogs: number[]) => Math.max(total - Math.max(0, ...backlogs), 0);

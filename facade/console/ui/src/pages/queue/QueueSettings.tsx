@@ -16,7 +16,7 @@ import { listOf } from '../../app/nav';
 import { useProject, useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
-import { changes, formOf, type QueueForm } from '../../lib/queueform';
+import { changes, deletionsOf, formOf, type QueueForm } from '../../lib/queueform';
 import { displayName, hasSQSSettings, isTopic } from '../../lib/queuekind';
 import { AsCode } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
@@ -27,6 +27,7 @@ import { Time, Visible } from '../../parts/text';
 import { marked, unpreviewed } from '../../parts/wrong';
 import { DeleteQueues } from '../DeleteQueues';
 import { Access } from './Access';
+import { ConfirmDeletion } from './ConfirmDeletion';
 import { SharedTopics } from './SharedTopics';
 import { Tags } from './Tags';
 import type { TabProps } from './tabprops';
@@ -69,6 +70,7 @@ function General({ queue }: TabProps) {
   const [edits, setEdits] = useState<Partial<QueueForm>>({});
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>(null);
+  const [confirming, setConfirming] = useState(false);
   const sqs = hasSQSSettings(queue);
   const before = formOf(queue);
   const form = { ...before, ...edits };
@@ -78,33 +80,41 @@ function General({ queue }: TabProps) {
   const sqsRequest: Request = { method: 'PATCH', path: `/queues/${queue.id}/sqs-attributes`, body: JSON.stringify({ attributes }) };
   const requests = [...(Object.keys(attributes).length > 0 ? [sqsRequest] : []), ...(Object.keys(rest).length > 0 ? [restRequest] : [])];
   const blocked = only('manage').disabledReason ?? (marked(t, ...Object.values(errors)) || (requests.length === 0 && t('wrong.unchanged')));
+  const deletions = deletionsOf(before, form);
+  const apply = async () => {
+    for (const request of requests) await json<Queue>(project.id, request);
+    await client.invalidateQueries({ queryKey: ['queue'] });
+    setConfirming(false);
+    setEdits({});
+    void client.invalidateQueries({ queryKey: ['queues'] });
+    flash({ type: 'success', content: t('settings.saved') });
+  };
   const save = async () => {
     if (blocked) return;
-    setBusy(true);
     setError(null);
-    try {
-      for (const request of requests) await json<Queue>(project.id, request);
-      await client.invalidateQueries({ queryKey: ['queue'] });
-      setEdits({});
-      void client.invalidateQueries({ queryKey: ['queues'] });
-      flash({ type: 'success', content: t('settings.saved') });
-    } catch (err) {
-      setError(err);
+    if (deletions) {
+      setConfirming(true);
+      return;
     }
+    setBusy(true);
+    await apply().catch(setError);
     setBusy(false);
   };
   return (
-    <form onSubmit={(e) => (e.preventDefault(), void save())}>
-      <Container
-        header={<Header variant="h2" description={<>{t('queues.created')} <Time at={queue.created} /></>} actions={<AsCode request={requests[0] ?? restRequest} />}>{t('settings.general')}</Header>}
-        footer={<Submit loading={busy} blocked={blocked}>{t('action.save')}</Submit>}
-      >
-        <div className="fields">
-          <QueueFields form={form} errors={errors} sqs={sqs} queue={queue} onChange={(edit) => setEdits({ ...edits, ...edit })} />
-          {error !== null && <Failure error={error} retry={() => void save()} />}
-        </div>
-      </Container>
-    </form>
+    <>
+      <form onSubmit={(e) => (e.preventDefault(), void save())}>
+        <Container
+          header={<Header variant="h2" description={<>{t('queues.created')} <Time at={queue.created} /></>} actions={<AsCode request={requests[0] ?? restRequest} />}>{t('settings.general')}</Header>}
+          footer={<Submit loading={busy} blocked={blocked}>{t('action.save')}</Submit>}
+        >
+          <div className="fields">
+            <QueueFields form={form} errors={errors} sqs={sqs} queue={queue} onChange={(edit) => setEdits({ ...edits, ...edit })} />
+            {error !== null && <Failure error={error} retry={() => void save()} />}
+          </div>
+        </Container>
+      </form>
+      {confirming && deletions && <ConfirmDeletion queue={queue} deletions={deletions} save={apply} onClose={() => setConfirming(false)} />}
+    </>
   );
 }
 

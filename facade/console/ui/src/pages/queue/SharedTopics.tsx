@@ -47,7 +47,6 @@ export function SharedTopics({ queue }: TabProps) {
   const [open, setOpen] = useState<{ topic?: SharedTopic; removing?: boolean }>();
   if (list.error) return <Failure error={list.error} retry={() => void list.refetch()} />;
   const refresh = () => client.invalidateQueries({ queryKey: ['shared'] });
-  const removal: Request | undefined = open?.removing && open.topic ? { method: 'DELETE', path: pathOf(queue, open.topic.arn) } : undefined;
   return (
     <>
       <Table
@@ -77,13 +76,23 @@ export function SharedTopics({ queue }: TabProps) {
         ]}
         empty={<Empty title={t('subscriptions.none')} text={t('shared.nonetext')} />}
       />
-      {open && !removal && <SubscribeQueue queue={queue} topic={open.topic} onChanged={refresh} onClose={() => setOpen(undefined)} />}
-      {removal && (
-        <Dialog title={t('subscriptions.delete')} act={t('action.delete')} word={parseTopicARN(open?.topic?.arn ?? '')?.name} code={{ request: removal }} run={() => send(project.id, removal).then(refresh)} onClose={() => setOpen(undefined)}>
-          <span>{t('subscriptions.deletetext')}</span>
-        </Dialog>
-      )}
+      {open && !open.removing && <SubscribeQueue queue={queue} topic={open.topic} onChanged={refresh} onClose={() => setOpen(undefined)} />}
+      {open?.removing && open.topic && <Unsubscribe queue={queue} arn={open.topic.arn} onChanged={refresh} onClose={() => setOpen(undefined)} />}
     </>
+  );
+}
+
+function Unsubscribe({ queue, arn, onChanged, onClose }: TabProps & { arn: string; onChanged: () => Promise<unknown>; onClose: () => void }) {
+  const t = useT();
+  const project = useProject();
+  const current = useQuery({ ...listSharedTopics(project, queue.id), queryKey: ['dry', project, 'shared', queue.id] });
+  const topic = current.data?.topics.find((s) => s.arn === arn && !s.unavailable);
+  const request: Request = { method: 'DELETE', path: pathOf(queue, arn) };
+  return (
+    <Dialog title={t('subscriptions.delete')} act={t('action.delete')} word={parseTopicARN(arn)?.name} blocked={current.isPending && t('wrong.waiting')} code={{ request }} run={() => send(project, request).then(onChanged)} onClose={onClose}>
+      <span>{t('subscriptions.deletetext')}</span>
+      <span aria-live="polite">{topic ? t('subscriptions.deletecount', { backlog: topic.backlog }) : t(current.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
+    </Dialog>
   );
 }
 
