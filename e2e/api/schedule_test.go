@@ -95,7 +95,7 @@ func (a twoAPIs) testMaxBytes() {
 	}
 	a.equal("limit", limit(queue), int64(3000))
 	a.create("bounded", "DMS.MaxBytes", "3000")
-	a.send("bounded", strings.Repeat("x", 2000))
+	a.send("bounded", strings.Repeat("x", 2600)) // with its headers, above 90% of the limit
 	out := a.try("SendMessage", "QueueUrl", "bounded", "MessageBody", strings.Repeat("x", 2000))
 	a.equal(out.Message, out.Error, "OverLimit")
 	a.rest.Must(200, "PATCH", queue, `{"max_bytes":9000}`, nil)
