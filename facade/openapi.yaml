@@ -6671,8 +6671,8 @@ components:
       minimum: 0
       maximum: 1125899906842624
       description: |
-        The queue rejects sends that would take its messages, delayed messages and dead letters above this
-        size. 0 is no limit. SQS and SNS clients use the attribute DMS.MaxBytes.
+        Limits the size of the queue's messages, delayed messages and dead letters. From 90% of this size, the
+        queue rejects sends that do not fit. 0 is no limit. SQS and SNS clients use the attribute DMS.MaxBytes.
     QueueChange:
       type: object
       additionalProperties: false
