@@ -52,6 +52,7 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("only the excess of max_bytes is discarded", 16, 16, partners.testOnlyTheExcessOfMaxBytesIsDiscarded)
 	run("only the excess of the quota is discarded", 1, 16, partners.testOnlyTheExcessOfTheQuotaIsDiscarded)
 	run("nothing is discarded in vain", 16, 16, partners.testNothingIsDiscardedInVain)
+	run("filtered messages cause no discarding", 64, 16, partners.testFilteredMessagesCauseNoDiscarding)
 	run("deleting a topic ends its subscriptions", 16, 16, partners.testDeletedTopic)
 	run("a deleted queue's project sees its backlog", 16, 16, partners.testDeletedSubscriber)
 	run("a partner has its own limits", 16, 16, partners.testPartnerLimits)

@@ -187,6 +187,25 @@ func (p partners) testNothingIsDiscardedInVain() {
 	p.awaitBacklog("20/0")
 }
 
+// A waiting message keeps the later ones in the topic's stream, but those that the filter has settled do not count towards max_bytes.
+func (p partners) testFilteredMessagesCauseNoDiscarding() {
+	shop, analytics := p.shop, p.analytics
+	topic := shop.topic("events", "Policy", grantTo(analytics, "sns:Subscribe"))
+	analytics.create("inbox")
+	analytics.subscribeOwn(topic, "inbox", "FilterPolicyScope", "MessageBody", "FilterPolicy", `{"wanted":[true]}`)
+	shop.rest.Must(200, "PATCH", shop.pathOf("topic:events"), `{"max_bytes":1048576}`, nil)
+	const wanted = `{"wanted":true}`
+	shop.publishWhenThereIsRoom(topic, wanted)
+	for range 3 { // 48% of the limit each time
+		for i := range 10 {
+			shop.publishWhenThereIsRoom(topic, shedBody(i))
+		}
+		p.awaitBacklog("1/0")
+	}
+	analytics.set("inbox", "Policy", grantToTopic(topic))
+	analytics.equal("message", analytics.take("inbox").Body, wanted)
+}
+
 func (p partners) testPartnerLimits() {
 	shop, analytics := p.shop, p.analytics
 	topic := shop.topic("events", "Policy", grantTo(analytics, "sns:Subscribe"))

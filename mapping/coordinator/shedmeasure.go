@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
@@ -28,45 +29,56 @@ func (s *Manager) excessOverQuota(ctx context.Context) (int64, error) {
 	return aboveShedLevel(used, limit), err
 }
 
-// excessOverMaxBytes is excessOverQuota for the queue's max_bytes, which does not count removed messages that are still stored.
+// excessOverMaxBytes is excessOverQuota for the queue's max_bytes. Like a send, it does not count the stored messages that all groups have
+// settled. It leaves out delayed messages and dead letters, so that a message which is moving never counts twice.
 func (h *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int64, error) {
 	id := h.Q.Ref.Queue
 	info, err := h.s.Store.PresentInfo(ctx, id)
 	if err != nil {
 		return 0, err
 	}
-	state, retained := info.State, h.currentRetained()
-	var used int64
-	count := func(m storedMessage) bool {
-		if !retained.excludes(m.seq) {
-			used += m.bytes
-		}
-		return true
-	}
+	var retained RetainedRange
+	var settled groupstate.SeqRanges
+	h.locked(func() { retained, settled = h.space.retained, h.settledByAllLocked() })
+	var copies int64
 	if retained.Count > 0 {
-		if err := h.s.scanCopies(ctx, id, count); err != nil {
-			return 0, err
-		}
+		err = h.s.scanCopies(ctx, id, func(m storedMessage) bool {
+			if retained.Copies.Has(m.seq) && !settled.Has(m.seq) {
+				copies += m.bytes
+			}
+			return true
+		})
 	}
-	withRemoved := aboveShedLevel(used+int64(state.Bytes), limit)
-	if withRemoved <= 0 || retained.Removed < state.FirstSeq {
-		return withRemoved, nil
+	state := info.State
+	withConsumed := aboveShedLevel(copies+int64(state.Bytes), limit)
+	if err != nil || withConsumed <= 0 {
+		return withConsumed, err
 	}
-	removedMessages := retained.Removed + 1 - state.FirstSeq
-	if removedMessages > state.Msgs/2 { // reading the other messages is cheaper
-		err := h.s.scanStream(ctx, id, retained.Removed+1, state.LastSeq, count)
-		return aboveShedLevel(used, limit), err
+	settled.Add(1, retained.Removed)
+	consumed := settled.Within(state.FirstSeq, state.LastSeq)
+	if consumed.Count(0) > state.Msgs/2 { // reading the other messages is cheaper
+		live, _, err := h.s.sizeOf(ctx, id, consumed.Gaps(state.FirstSeq, state.LastSeq))
+		return aboveShedLevel(copies+live, limit), err
 	}
-	var seen uint64
-	err = h.s.scanStream(ctx, id, state.FirstSeq, retained.Removed, func(m storedMessage) bool {
-		seen++
-		withRemoved -= m.bytes
-		return true
-	})
-	if err != nil || seen < removedMessages { // the stream was purged meanwhile
+	consumedBytes, found, err := h.s.sizeOf(ctx, id, consumed)
+	if err != nil || found < consumed.Count(0) { // the stream was purged meanwhile
 		return 0, err
 	}
-	return withRemoved, nil
+	return withConsumed - consumedBytes, nil
+}
+
+// sizeOf returns the bytes and the number of those of the messages that a queue's stream still has.
+func (s *Manager) sizeOf(ctx context.Context, id domain.QueueID, seqs groupstate.SeqRanges) (bytes int64, found uint64, err error) {
+	if len(seqs) == 0 {
+		return 0, 0, nil
+	}
+	err = s.scanStream(ctx, id, seqs[0][0], seqs[len(seqs)-1][1], func(m storedMessage) bool {
+		if seqs.Has(m.seq) {
+			bytes, found = bytes+m.bytes, found+1
+		}
+		return true
+	})
+	return bytes, found, err
 }
 
 // storedMessage is the size and age of one of a queue's messages.
