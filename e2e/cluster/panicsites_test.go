@@ -28,7 +28,7 @@ var coordinatorSites = []panicSite{
 	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = h.journal.TakeOver(", "h.s.Store.ID", ""},
 	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
 	{"push", "mapping/coordinator/pushrequest.go", "	result := h.s.n.Targets.Pushing.Pusher.Push(", "h.s.Store.ID", ""},
-	{"forwarding", "mapping/coordinator/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
+	{"forwarding", "mapping/coordinator/forwarder.go", "	if err := f.target.Deliver(", "f.g.ref.Project", ""},
 	{"delay", "mapping/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
 	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
 	{"summary", "mapping/coordinator/contents.go", "	if !h.space.countsExpired && h.needsExpiryCount(", "h.s.Store.ID", ""},

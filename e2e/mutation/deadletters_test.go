@@ -27,6 +27,11 @@ func deadLetterFaults() []fault {
 		test:  "TestInterruptedRedriveFromADeadLetterQueueMovesOnce",
 		want:  "messages are left and",
 	}, {
+		name:  "a job's next node does not count the removed dead letters",
+		patch: swap("mapping/redrivestore.go", "len(uncounted) > 0", "false"),
+		test:  "TestAJobCountsWhatItsFailedNodeHasMoved",
+		want:  "want it done with 3 moved",
+	}, {
 		name:  "a dead letter gets a new send time",
 		patch: insert("mapping/forward/http.go", "l.Lineage = ", "l.Sent = l.Sent.AddDate(0, 0, 1)"),
 		test:  "TestDeadLetterKeepsSendTimeAndTags",

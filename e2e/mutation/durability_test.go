@@ -57,7 +57,7 @@ func durabilityFaults() []fault {
 		want:  "want code handle_invalid",
 	}, {
 		name:  "a grant needs no statement that names the account",
-		patch: swap("mapping/policy/grants.go", "!slices.Contains(st.accounts, r.Account)", "false"),
+		patch: swap("mapping/policy/grants.go", "!st.namesAccountOf(r)", "false"),
 		test:  "TestNoPolicyGrantsToAProjectThatItDoesNotName",
 		want:  "but admits it",
 	}, {

@@ -5,6 +5,7 @@ package openapitest
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,17 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 )
+
+// DMS returns a message's body as it was sent, also if an object in it repeats a name. kin-openapi's own decoder rejects that.
+func init() {
+	openapi3filter.RegisterBodyDecoder("application/json", func(body io.Reader, _ http.Header, _ *openapi3.SchemaRef, _ openapi3filter.EncodingFn) (any, error) {
+		var value any
+		d := json.NewDecoder(body)
+		d.UseNumber()
+		err := d.Decode(&value)
+		return value, err
+	})
+}
 
 // Transport fails requests whose URL, method, status, response headers or response body do not match the description.
 type Transport struct {
