@@ -134,6 +134,7 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 			if err != nil {
 				return err
 			}
+			rec.endOverlapByExpiry()
 			// A request to remove the expiry never brings it forward.
 			if shortensUnasked := c.Expires.IsZero() && outlives(rec.Expires, expires); !shortensUnasked {
 				rec.Expires = expires
@@ -170,6 +171,7 @@ func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string
 		rec.Former, rec.FormerUntil = nil, time.Time{}
 		if overlap > 0 {
 			rec.Former, rec.FormerUntil = rec.Secret, now.Add(overlap)
+			rec.endOverlapByExpiry()
 		}
 		rec.Generation++
 		rec.Rotated = now
@@ -185,6 +187,13 @@ func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string
 		return tenancy.AccessKey{}, "", err
 	}
 	return e.describe(id, s.lastUsed(id)), secret, nil
+}
+
+// endOverlapByExpiry limits the former secret to the key's present expiry, so that a later extension neither prolongs nor revives it.
+func (rec *record) endOverlapByExpiry() {
+	if !rec.Expires.IsZero() && rec.Expires.Before(rec.FormerUntil) {
+		rec.FormerUntil = rec.Expires
+	}
 }
 
 // Delete deletes a key. All nodes reject the key and its tokens within seconds.

@@ -1,6 +1,7 @@
 package keystore
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -96,5 +97,36 @@ func TestRemovingAnExpiryNeverBringsItForward(t *testing.T) {
 	changed, err := store.Change(t.Context(), p.ID, k.ID, temporary, tenancy.KeyChange{Expires: new(time.Time)})
 	if err != nil || !changed.Expires.Equal(n.Expires) {
 		t.Errorf("got %v and %v, want %v", changed.Expires, err, n.Expires)
+	}
+}
+
+func TestExtendingAKeyDoesNotReviveItsFormerSecret(t *testing.T) {
+	for _, steps := range []string{"shorten expire rotate extend", "shorten rotate expire extend", "rotate shorten expire extend", "shorten rotate extend expire"} {
+		s := newService()
+		store, p := s.open(t, 0, nil), enginetest.NewProject()
+		k, former := mustCreate(t, store, p, roles(tenancy.Producer))
+		current := former
+		for step := range strings.FieldsSeq(steps) {
+			var err error
+			switch step {
+			case "shorten":
+				_, err = store.Change(t.Context(), p.ID, k.ID, manager(p.ID), tenancy.KeyChange{Expires: new(s.now().Add(time.Minute))})
+			case "extend":
+				_, err = store.Change(t.Context(), p.ID, k.ID, manager(p.ID), tenancy.KeyChange{Expires: new(s.now().Add(48 * time.Hour))})
+			case "rotate":
+				_, current, err = store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 24*time.Hour, "")
+			case "expire":
+				s.pass(2 * time.Minute)
+			}
+			if err != nil {
+				t.Fatalf("%s: %s: %v", steps, step, err)
+			}
+		}
+		if _, ok := opens(t, store, s.now, k.ID, former); ok {
+			t.Errorf("%s: the former secret is accepted", steps)
+		}
+		if _, ok := opens(t, store, s.now, k.ID, current); !ok {
+			t.Errorf("%s: the current secret is rejected", steps)
+		}
 	}
 }
