@@ -117,7 +117,9 @@ func (a adapter) listQueueTags(c *middleware.Call, _ OfQueue) (any, error) {
 }
 
 func (a adapter) getQueueAttributes(c *middleware.Call, in QueueInput) (any, error) {
-	q, groups, err := a.svc.Broker.Groups(c.Context(), c.Queue, domain.GroupView{Counters: slices.ContainsFunc(in.AttributeNames, sqsqueue.Counts)})
+	listsGroups := !c.Shared() && (slices.Contains(in.AttributeNames, "All") || slices.Contains(in.AttributeNames, sqsqueue.Groups))
+	view := domain.GroupView{Counters: slices.ContainsFunc(in.AttributeNames, sqsqueue.Counts), DeadLetters: listsGroups}
+	q, groups, err := a.svc.Broker.Groups(c.Context(), c.Queue, view)
 	if err != nil {
 		return nil, err
 	}
@@ -142,6 +144,12 @@ func (a adapter) getQueueAttributes(c *middleware.Call, in QueueInput) (any, err
 		more[sqsqueue.ApproximateVisible] = strconv.FormatInt(max(visible, 0), 10)
 		more[sqsqueue.ApproximateInFlight] = strconv.FormatInt(out, 10)
 		more[sqsqueue.ApproximateDelayed] = strconv.FormatInt(delayed, 10)
+		if listsGroups {
+			more.SetUnreachedGroups(unreachedGroups(groups, id))
+		}
+	}
+	if !c.Shared() && slices.Contains(in.AttributeNames, sqsqueue.QueueID) {
+		more[sqsqueue.QueueID] = string(c.Queue.Queue)
 	}
 	if c.Shared() { // they name the owner's other partners and queues
 		for _, name := range []string{sqsqueue.Policy, sqsqueue.RedrivePolicy, sqsqueue.RedriveAllowPolicy} {
@@ -150,6 +158,18 @@ func (a adapter) getQueueAttributes(c *middleware.Call, in QueueInput) (any, err
 	}
 	some, err := attrs.All(more).Select(in.AttributeNames)
 	return QueueAttributes{Attributes: a.svc.MaskAttributes(c, some)}, err
+}
+
+func unreachedGroups(groups []domain.Group, sqsGroup domain.GroupID) (all []sqsqueue.UnreachedGroup) {
+	for _, g := range groups {
+		switch {
+		case g.Ref.Group != sqsGroup:
+			all = append(all, sqsqueue.UnreachedGroup{Name: g.Name, Backlog: g.Available, DeadLetters: g.DeadAvailable})
+		case g.DeadAvailable > 0:
+			all = append(all, sqsqueue.UnreachedGroup{Name: g.Name, SQS: true, DeadLetters: g.DeadAvailable})
+		}
+	}
+	return all
 }
 
 func (a adapter) setQueueAttributes(c *middleware.Call, in QueueInput) (any, error) {

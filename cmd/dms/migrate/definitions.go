@@ -30,7 +30,7 @@ import (
 // derived are the attributes that describe an object instead of configuring it, or that follow from its name.
 var derived = strings.Fields(`QueueArn CreatedTimestamp LastModifiedTimestamp FifoQueue FifoTopic TopicArn Owner SubscriptionsConfirmed
 	SubscriptionsPending SubscriptionsDeleted EffectiveDeliveryPolicy BeginningArchiveTime SubscriptionArn SubscriptionPrincipal Protocol
-	Endpoint PendingConfirmation ConfirmationWasAuthenticated ReplayStatus`)
+	Endpoint PendingConfirmation ConfirmationWasAuthenticated ReplayStatus DMS.Groups`)
 
 type translator struct {
 	*Source
@@ -172,6 +172,12 @@ func (t *translator) queue(ctx context.Context, q *queue, d *definitions.Queue) 
 	})
 	if d.SQSAttributes[sqsqueue.RetentionPeriod] == "" { // a queue without attributes would be a REST queue
 		d.SQSAttributes[sqsqueue.RetentionPeriod] = strconv.Itoa(base.Number(sqsqueue.RetentionPeriod))
+	}
+	for _, g := range q.attributes.UnreachedGroups() {
+		if !g.SQS {
+			t.omit(`%s: consumer group %q (backlog: %d, dead letters: %d), because SQS has no groups; "dms export" at the source includes it`,
+				object, g.Name, g.Backlog, g.DeadLetters)
+		}
 	}
 	if r := q.attributes.Redrive(); r.Target != "" {
 		if d.DeadLetterQueue = t.queueName(object+": the dead-letter queue", q.arn, r.Target); d.DeadLetterQueue != "" {

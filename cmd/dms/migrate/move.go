@@ -60,8 +60,8 @@ type Result struct {
 	Queue    string `json:"queue"`
 	Moved    int64  `json:"moved"`
 	Rejected int    `json:"rejected"`
-	// Remaining is the source's approximate count at the end, with rejected, delayed and in-flight messages. It is 0 only if the
-	// queue is known to be empty. nil means unknown.
+	// Remaining is the source's approximate count at the end, with rejected, delayed and in-flight messages, and with those that
+	// only the consumer groups of a DMS source can receive. It is 0 only if the queue is known to be empty. nil means unknown.
 	Remaining *int   `json:"remaining"`
 	Error     string `json:"error,omitempty"`
 }
@@ -107,7 +107,7 @@ func (m *Move) prepareQueue(ctx context.Context, q *queue, project destination) 
 		return nil, q.unreadable
 	}
 	target := project.queues[q.name]
-	if err := m.check(q, target); err != nil {
+	if err := m.check(ctx, q, target); err != nil {
 		return nil, err
 	}
 	if err := m.checkAccess(ctx, target.ID); err != nil {
@@ -126,13 +126,23 @@ func (m *Move) prepareQueue(ctx context.Context, q *queue, project destination) 
 	return move, nil
 }
 
-func (m *Move) check(q *queue, target api.Queue) error {
+// isTarget reports whether a queue of the source is the project's own. A service can have many addresses, and two services the same
+// account, so the time of creation decides. If that is the same second too, only another queue ID tells the queues apart.
+func (m *Move) isTarget(ctx context.Context, q *queue, target api.Queue) bool {
 	own, _ := arn.Parse(target.ARN)
+	created := strconv.FormatInt(target.CreatedMillis/1000, 10)
+	if own.AccountID != q.arn.AccountID || q.attributes[sqsqueue.CreatedTimestamp] != created {
+		return false
+	}
+	id := m.Source.queueID(ctx, q)
+	return id == "" || id == target.ID
+}
+
+func (m *Move) check(ctx context.Context, q *queue, target api.Queue) error {
 	switch {
 	case target.ID == "":
 		return errors.New(`the project has no such queue; apply the output of "dms migrate definitions" first`)
-	// A service can have many addresses, and two emulators the same account, so the time of creation decides.
-	case own.AccountID == q.arn.AccountID && q.attributes[sqsqueue.CreatedTimestamp] == strconv.FormatInt(target.CreatedMillis/1000, 10):
+	case m.isTarget(ctx, q, target):
 		return errors.New("the source is the project's own queue, which cannot be moved into itself")
 	case q.fifo() && target.Mode != string(domain.FIFO):
 		return errors.New("the project's queue is not a FIFO queue, and would not keep the order")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dms/facade/client"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 	"dms/tenancy/base/tick"
 
@@ -107,10 +108,25 @@ func (q *queueMove) run(ctx context.Context) Result {
 	defer cancel()
 	q.hide(ctx, 0, 0)
 	a, err := q.Source.attributes(ctx, q.queue)
-	if remaining := count(a); err == nil && (remaining > 0 || q.knownEmpty.Load()) {
+	inGroups := q.reportGroups(a)
+	if remaining := count(a) + inGroups; err == nil && (remaining > 0 || q.knownEmpty.Load()) {
 		r.Remaining = &remaining
 	}
 	return r
+}
+
+// reportGroups reports and counts the messages of a DMS source that SQS cannot receive.
+func (q *queueMove) reportGroups(a sqsqueue.Attributes) (total int) {
+	for _, g := range a.UnreachedGroups() {
+		left := g.Backlog + g.DeadLetters
+		if left == 0 {
+			continue
+		}
+		total += int(left)
+		q.Report(fmt.Sprintf(`queue %q: consumer group %q keeps messages at the source (backlog: %d, dead letters: %d); `+
+			`consume them there, copy them with "dms message export", or purge them`, q.name, g.Name, g.Backlog, g.DeadLetters))
+	}
+	return total
 }
 
 // poll receives until the queue is known to be empty, or the messages that remain cannot be moved. A move that follows never ends.

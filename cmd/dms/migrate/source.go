@@ -77,10 +77,17 @@ func Open(ctx context.Context, o Options) (*Source, error) {
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("no AWS credentials for the source; pass --source-profile, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: %w", err)
-	case credentials.AccessKeyID == o.TargetKey:
-		return nil, fmt.Errorf("the AWS access key %q is the key for this DMS, not for the source; pass --source-profile, or change AWS_ACCESS_KEY_ID", o.TargetKey)
+	case credentials.AccessKeyID == o.TargetKey && !o.namesOtherService(s):
+		return nil, fmt.Errorf("the AWS access key %q is the key for this DMS, not for the source; pass --source-profile, change AWS_ACCESS_KEY_ID, or name another service with --source-endpoint", o.TargetKey)
 	}
 	return s, nil
+}
+
+// namesOtherService reports whether the options choose an endpoint other than that of DMS. Two services can have the same key ID.
+func (o Options) namesOtherService(s *Source) bool {
+	endpoint := aws.ToString(s.sqs.Options().BaseEndpoint)
+	chosen := o.Endpoint != "" || o.Profile != ""
+	return chosen && endpoint != "" && hostOf(endpoint) != hostOf(o.TargetEndpoint)
 }
 
 // useMFA lets a role that requires MFA be assumed. Its session lasts as long as with the AWS CLI, because a renewal needs a new code.
@@ -175,6 +182,15 @@ func (s *Source) attributes(ctx context.Context, q *queue) (sqsqueue.Attributes,
 		return nil, err
 	}
 	return out.Attributes, nil
+}
+
+// queueID returns the ID that a DMS source has for a queue, or "" if the source does not report one.
+func (s *Source) queueID(ctx context.Context, q *queue) string {
+	out, err := s.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{sqsqueue.QueueID}})
+	if err != nil {
+		return ""
+	}
+	return out.Attributes[sqsqueue.QueueID]
 }
 
 // each calls read for the indexes below n, until one fails.

@@ -64,6 +64,8 @@ const (
 	DeduplicationScope  = "DeduplicationScope"
 	throughputLimit     = "FifoThroughputLimit"
 	MaxBytes            = "DMS.MaxBytes" // of queues and topics; see domain.Queue
+	QueueID             = "DMS.QueueId"  // only returned by name
+	Groups              = "DMS.Groups"   // see UnreachedGroup
 	QueueArn            = "QueueArn"
 	CreatedTimestamp    = "CreatedTimestamp"
 	LastModified        = "LastModifiedTimestamp"
@@ -86,7 +88,7 @@ var choices = map[string][]string{
 
 var (
 	fifoOnly = []string{ContentDedupe, DeduplicationScope, throughputLimit}
-	readOnly = []string{QueueArn, CreatedTimestamp, LastModified, ApproximateVisible, ApproximateInFlight, ApproximateDelayed}
+	readOnly = []string{QueueID, Groups, QueueArn, CreatedTimestamp, LastModified, ApproximateVisible, ApproximateInFlight, ApproximateDelayed}
 	texts    = []string{RedrivePolicy, RedriveAllowPolicy, Policy, kmsKey}
 )
 
@@ -256,7 +258,7 @@ func (a Attributes) All(more Attributes) Attributes {
 
 // Counts reports whether an attribute, or a name that stands for several, includes a message count.
 func Counts(name string) bool {
-	return slices.Contains([]string{"All", ApproximateVisible, ApproximateInFlight, ApproximateDelayed}, name)
+	return slices.Contains([]string{"All", Groups, ApproximateVisible, ApproximateInFlight, ApproximateDelayed}, name)
 }
 
 // Check rejects tags that a queue cannot have.
