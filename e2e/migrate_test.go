@@ -228,7 +228,7 @@ func TestMigration(t *testing.T) {
 		"contents": testMigratedContents, "rejections": testRejectedMigration, "follow": testFollowingMigration, "guards": testMigrationGuards,
 		"slow target": testSlowMigration, "reused ID": testMigrationOfAReusedID, "redeliveries": testMigrationCountsMessagesOnce,
 		"lagging counts": testMigrationWithLaggingCounts, "denied": testMigrationChecksTheDestination, "unreadable": testUnreadableDefinitions,
-		"MFA": testMigrationWithMFA, "dead letters": testMigratedDeadLetters,
+		"MFA": testMigrationWithMFA, "dead letters": testMigratedDeadLetters, "groups": testMigrationReportsOtherGroups,
 	} {
 		t.Run(name, func(t *testing.T) { t.Parallel(); test(t, on(t)) })
 	}
@@ -435,6 +435,9 @@ func testMigrationGuards(t *testing.T, m migration) {
 	itself.run(1, "migrate messages guarded", "cannot be moved into itself")
 	itself.env = []string{"DMS_ACCESS_KEY=" + m.from.AccessKey, "DMS_SECRET_KEY=" + m.from.SecretKey}
 	itself.run(1, "migrate definitions", "is the key for this DMS")
+	itself.run(1, "migrate definitions --source-endpoint "+itself.to.endpoint, "is the key for this DMS")
+	itself.run(0, "migrate definitions guarded --source-endpoint "+itself.from.endpoint, "read 1 queue and")
+	itself.run(1, "migrate messages guarded --source-endpoint "+itself.from.endpoint, "cannot be moved into itself")
 
 	m.from = m.from.proxied(func(action string, _ []byte, forward func() (int, []byte)) (int, []byte) {
 		if action == "DeleteMessageBatch" || action == "/" {
@@ -572,8 +575,22 @@ func testMigratedDeadLetters(t *testing.T, m migration) {
 	m.from.fill("failing-dead", 1, 1)
 	migration{from: m.from, to: m.from}.run(0, "message dead-letter failing sqs 1")
 	m.run(0, "migrate messages failing*", "failing-dead 2 0 0")
+	m.run(0, "message list failing --dead", "REASON - ")
+	m.run(0, "queue purge failing --dead --filter sequence==0", "purged 0 messages")
+	m.run(0, "message redrive failing sqs --filter sequence<9", "0 of 1 moved")
 	m.run(0, "message redrive failing sqs", "1 of 1 moved")
 	if got := m.to.receive("failing"); len(got) != 1 {
 		t.Errorf("the queue has %+v, want its dead letter", got)
 	}
+}
+
+func testMigrationReportsOtherGroups(t *testing.T, m migration) {
+	m.create("grouped")
+	source := migration{from: m.from, to: m.from}
+	source.run(0, "group create grouped billing")
+	m.from.fill("grouped", 3, 1)
+	m.run(0, "migrate definitions grouped", `not translated: queue "grouped": consumer group "billing" (backlog: 3,`)
+	m.run(1, "migrate messages grouped", `consumer group "billing" keeps messages`, "grouped 3 0 3")
+	source.run(0, "queue purge grouped --group billing")
+	m.run(0, "migrate messages grouped", "grouped 0 0 0")
 }

@@ -3062,7 +3062,8 @@ paths:
 
         A group's dead letters include its messages in its dead-letter queue, if the caller manages that queue.
         Without `group_id`, the queue must be a dead-letter queue, and each of its dead letters returns to its own
-        group or queue. In both cases, the target `other` needs the consume permission on the dead-letter queue,
+        group or queue. That includes the messages that have failed in the dead-letter queue itself, unless `sequences` is given.
+        In both cases, the target `other` needs the consume permission on the dead-letter queue,
         and the other targets return a subscription's dead letter only to that subscription.
       requestBody:
         required: true
@@ -5291,7 +5292,8 @@ components:
             required: [subscription, suspended, backlog]
             properties:
               subscription: {type: string, description: 'The target''s group, or `ACCOUNT:NAME` of the other project''s queue or topic.'}
-              suspended: {type: boolean, description: False if the subscription resumes.}
+              suspended: {type: boolean, description: False if this policy allows the subscription again.}
+              awaits_queue: {type: boolean, description: 'The topic allows the subscription again, but its queue is missing or does not allow the topic.'}
               redirected: {type: boolean, description: 'Its messages go to its dead-letter queue, if that allows the topic.'}
               backlog: {type: integer, format: int64, description: Messages that waited at the time of the change. They are kept.}
         kind:
@@ -7041,6 +7043,8 @@ components:
         source: {type: string}
         dry_run: {type: boolean}
         messages: {type: integer, minimum: 0}
+        in_flight: {type: integer, minimum: 1, description: 'Selected dead letters that stay, because they are in flight or follow such a one with the same FIFO key.'}
+        of_other_queues: {type: integer, minimum: 1, description: 'Selected dead letters that this queue stores as a dead-letter queue, including those in flight.'}
     Position:
       type: object
       additionalProperties: false
@@ -7159,7 +7163,7 @@ components:
         target_queue_id: {type: string}
         dead_letter_queue_job:
           $ref: '#/components/schemas/Job'
-          description: A second job, in the response to a redrive of a group that both stores dead letters and has some in its dead-letter queue.
+          description: The next job, in the response to a redrive whose dead letters are in several groups or dead-letter queues. It can have a next job itself.
         dry_run: {type: boolean}
         rate: {type: integer}
         total: {type: integer, description: 'Number of dead letters when the job started. In a dead-letter queue, it includes those of other sources until the job ends.'}

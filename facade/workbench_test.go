@@ -50,6 +50,10 @@ func (f *fakeWorkbench) Purge(_ context.Context, ref domain.QueueRef, p domain.P
 	return f.purged, f.note(ref, p)
 }
 
+func (f *fakeWorkbench) PurgeSelected(_ context.Context, ref domain.QueueRef, p domain.Purge) (domain.Purged, error) {
+	return domain.Purged{Messages: f.purged}, f.note(ref, p)
+}
+
 func (f *fakeWorkbench) CreateGroupsAt(_ context.Context, ref domain.QueueRef, gs []domain.NewGroup) ([]domain.Group, error) {
 	return f.groups, f.note(ref, gs)
 }

@@ -31,8 +31,17 @@ func (b *Broker) DeadLetterQueues(ctx context.Context, ref domain.GroupRef) (all
 		if err != nil {
 			return err
 		}
-		if len(sources) > 0 || r.SharedDeadLetters { // another project must not be able to make all its messages dead letters
-			itself := domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0, OnlyFailed: true}
+		isHolder := len(sources) > 0 || r.SharedDeadLetters
+		if !isHolder && (ref.Group == "" || ref.Group == sqsGroupID(r)) { // a former dead-letter queue stays one while it has dead letters
+			failed, _, err := s.reader.CountFailed(ctx, ref.Queue)
+			if err != nil {
+				return err
+			}
+			isHolder = failed > 0
+		}
+		if isHolder {
+			// Another project must not be able to make all messages of the queue dead letters.
+			itself := domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0 && r.SharedDeadLetters, OnlyFailed: true}
 			all = slices.DeleteFunc(all, func(d domain.DeadLetterQueue) bool { return d.Queue == ref.Queue })
 			all = slices.Insert(all, 0, domain.DeadLetterQueue{Holder: itself, Sources: sources})
 		}

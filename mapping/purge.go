@@ -24,6 +24,10 @@ import (
 // Purging a queue affects all groups; an in-flight message can still be acknowledged, but is not redelivered. Purging a backlog seeks that
 // group to the end, and the queue keeps the messages. Both also remove redriven messages.
 func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge) (int64, error) {
+	if p.Selective() || p.Holder != nil {
+		purged, err := b.PurgeSelected(ctx, ref, p)
+		return purged.Messages, err
+	}
 	if err := p.Validate(); err != nil {
 		return 0, err
 	}
@@ -36,6 +40,26 @@ func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge)
 	}
 	redriven, err := b.purgeRedriven(ctx, ref, p)
 	return n + redriven, store.ToError(err)
+}
+
+// PurgeSelected is Purge for a selection of dead letters, or for those in a dead-letter queue. It also counts those that it has to leave.
+func (b *Broker) PurgeSelected(ctx context.Context, ref domain.QueueRef, p domain.Purge) (domain.Purged, error) {
+	if err := p.Validate(); err != nil {
+		return domain.Purged{}, err
+	}
+	if !p.DryRun {
+		defer b.announceFreeing(ref.Project)()
+	}
+	find := (*store.Project).ActiveQueue
+	if p.Holder != nil { // this must not resume a hibernating queue
+		find = (*store.Project).ExistingQueue
+	}
+	s, q, release, err := b.openQueue(ctx, ref, find)
+	if err != nil {
+		return domain.Purged{}, err
+	}
+	defer release()
+	return s.purgeSelected(ctx, q, p)
 }
 
 // CancelMessage removes one delayed message; see delay.Cancel.
@@ -52,7 +76,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		return m.Skipped, err
 	}
 	find := (*store.Project).ActiveQueue
-	if p.Source == domain.InDelay && p.DryRun || p.Holder != nil { // these must not resume a hibernating queue
+	if p.Source == domain.InDelay && p.DryRun { // this must not resume a hibernating queue
 		find = (*store.Project).ExistingQueue
 	}
 	s, q, release, err := b.openQueue(ctx, ref, find)
@@ -64,9 +88,6 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		if err := s.resetDeduplication(ctx, q); err != nil {
 			return 0, err
 		}
-	}
-	if p.Selective() || p.Holder != nil {
-		return s.purgeSelected(ctx, q, p)
 	}
 	stream, filter := schema.StreamName(ref.Queue), ""
 	letters := int64(0)
@@ -116,44 +137,46 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 }
 
 // purgeSelected removes the selected dead letters that are not in flight. Like a redrive, it pauses their delivery meanwhile.
-func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Purge) (n int64, err error) {
+func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Purge) (n domain.Purged, err error) {
 	wanted, err := s.reader.Compile(ctx, p.Search())
 	if err != nil {
-		return 0, err
+		return n, err
 	}
 	if p.Group != "" || p.Holder != nil {
 		return s.purgeMatching(ctx, domain.GroupRef{QueueRef: q.Ref, Group: p.Group}, p, wanted)
 	}
 	if len(p.Sequences) > 0 {
-		return 0, errcode.Errorf(errcode.BadManageBody, "sequences requires a group_id, unless the queue is a dead-letter queue")
+		return n, errcode.Errorf(errcode.BadManageBody, "sequences requires a group_id, unless the queue is a dead-letter queue")
 	}
 	record, err := s.store.FreshRecord(ctx, q)
 	for i := 0; err == nil && i < len(record.Groups); i++ {
-		var purged int64
+		var purged domain.Purged
 		purged, err = s.purgeMatching(ctx, domain.GroupRef{QueueRef: q.Ref, Group: record.Groups[i].ID}, p, wanted)
-		n += purged
+		n.Messages += purged.Messages
+		n.InFlight += purged.InFlight
 	}
 	return n, err
 }
 
 // purgeMatching is purgeSelected for one group, or for p.Holder.
-func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p domain.Purge, wanted *filter.Filter) (n int64, err error) {
+func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p domain.Purge, wanted *filter.Filter) (n domain.Purged, err error) {
 	r, err := s.openDeadLetters(ctx, ref, p.Holder, p.DryRun)
 	if err != nil {
-		return 0, err
+		return n, err
 	}
 	r.id, r.wanted = domain.JobID(uuid.New().String()), wanted
 	r.Request.Redrive = domain.Redrive{Sequences: slices.Compact(slices.Sorted(slices.Values(p.Sequences))), Search: p.Search(), Holder: p.Holder}
 	if err := r.measureChosen(ctx, p.IDs); err != nil {
-		return 0, store.ToError(err)
+		return n, store.ToError(err)
 	}
 	for r.Through < r.End {
 		purged, err := r.purgeBatch(ctx, p)
 		if err != nil {
 			return n, store.ToError(err)
 		}
-		n += int64(purged)
+		n.Messages += int64(purged)
 	}
+	n.InFlight = r.inFlight
 	return n, nil
 }
 

@@ -148,6 +148,7 @@ type redrive struct {
 	target   *store.Queue // the destination queue; nil for domain.ToGroup and domain.ToSources
 	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is unconfirmed.
 	unremoved []uint64
+	inFlight  int64     // how many of the skipped dead letters were selected, but unavailable
 	task      moveTask  // state of an SQS move task; used only if Request.Queued is set without a holder
 	held      heldState // used only with Request.Holder
 }
@@ -349,6 +350,9 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 		return false, err
 	case !ok || settled || unavailable:
 		r.Skipped++
+		if ok && !settled {
+			r.inFlight++
+		}
 		return false, nil
 	case r.Returns == "":
 		return true, nil

@@ -10,6 +10,8 @@ import (
 func testDeadLetterCommands(t *testing.T, q string) {
 	t.Run("sequences and IDs", func(t *testing.T) { testDeadLettersAreChosenAsListed(t, q) })
 	t.Run("mutual", testMutualDeadLetterQueues)
+	t.Run("every ID", testEveryIDMustMatch)
+	t.Run("former", testFormerDeadLetterQueue)
 	t.Run("consume", testConsumeFromDeadLetterQueue)
 	t.Run("redriven", testRedrivenMessagesAreListedAndCounted)
 	t.Run("denied", testDeniedDeadLetterQueueHidesBodies)
@@ -94,9 +96,45 @@ func testMutualDeadLetterQueues(t *testing.T) {
 	eventuallyMatches(t, `"dead_letters": ?0,`, "api", "GET", "/health?queue_id="+queueID(t, "work"))
 	eventuallyMatches(t, `"dead_letters": ?1,`, "api", "GET", "/health?queue_id="+queueID(t, "retry"))
 	wantListed(t, "2failed", "--dead work")
-	succeeds(t, "0 of 0 moved", "message redrive work --to retry")
+	succeeds(t, "1 of 1 would be moved", "message redrive work --to retry --dry-run")
 	succeeds(t, "purged 1 message", "queue purge work --dead")
 	wantListed(t, "1live", "work --group sqs")
+
+	sendDead(t, "work", "sqs", "x")
+	sendDead(t, "retry", "sqs", "y")
+	wantListed(t, "4y 3x", "--dead work")
+	succeeds(t, "1 of 2 would be moved", "message redrive work --dry-run --filter", "sequence == 3")
+	succeeds(t, "2 of 2 moved", "message redrive work")
+	wantListed(t, "", "--dead work")
+	succeeds(t, "y", "message consume retry sqs --ack --raw")
+}
+
+func testEveryIDMustMatch(t *testing.T) {
+	const unknown = "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f"
+	succeeds(t, "", "queue create twice --max-consume-count 1")
+	succeeds(t, "", "group create twice a")
+	succeeds(t, "", "group create twice b")
+	id := sendDead(t, "twice", "a", "both")
+	succeeds(t, "", "message dead-letter twice b", id)
+	fails(t, unknown, "message redrive twice a --dry-run --id", id, "--id", unknown)
+	fails(t, unknown, "queue purge twice --dead --id", id, "--id", unknown)
+}
+
+func testFormerDeadLetterQueue(t *testing.T) {
+	withDeadLetterQueue(t, "former-dlq", "switched")
+	withDeadLetterQueue(t, "next-dlq")
+	sendDead(t, "switched", "sqs", "a")
+	sendDead(t, "switched", "sqs", "b")
+	succeeds(t, "", "message send former-dlq direct")
+	succeeds(t, "", "message consume former-dlq sqs --max 1 -o json")
+	succeeds(t, "1 message would be purged (1 skipped: in flight", "queue purge switched --dead --dry-run")
+	testDeletionPrompt(t, "queue delete former-dlq", []string{"3 stored messages", "2 dead letters (2 among the stored messages)"})
+
+	succeeds(t, "", "queue update switched --dead-letter-queue next-dlq")
+	wantListed(t, "1a 2b", "--dead former-dlq")
+	succeeds(t, "1 of 2 moved", "message redrive former-dlq")
+	succeeds(t, "b", "message consume switched sqs --ack --raw")
+	succeeds(t, "purged 0 messages (1 skipped: in flight", "queue purge former-dlq --dead")
 }
 
 func testConsumeFromDeadLetterQueue(t *testing.T) {

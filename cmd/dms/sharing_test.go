@@ -47,7 +47,7 @@ func TestSharingCommands(t *testing.T) {
 		eventuallyMatches(t, `inbox +from `+owner+`:events +suspended +grant_missing +- +5 `, "status")
 		eventuallyMatches(t, `:events +suspended +5 `, "topic", "shared", "inbox")
 	})
-	succeeds(t, "resume subscription "+partner+":inbox, with 5 waiting messages", "policy set topic:events", grant("sns:Subscribe"))
+	succeeds(t, "allow subscription "+partner+":inbox again, with 5 waiting messages; its queue gets none", "policy set topic:events", grant("sns:Subscribe"))
 
 	asPartner("the subscriber's status without its queue", func(t *testing.T) {
 		succeeds(t, "", "queue delete inbox --yes")

@@ -71,13 +71,14 @@ func (p partners) testMissingGrantSuspends() {
 		shop.sns("Publish", "TopicArn", topic, "Message", fmt.Sprint(i))
 	}
 	suspends, resumes := "[suspend subscription "+subscriber+", and keep its 5 waiting messages]", "[resume subscription "+subscriber+", with 5 waiting messages]"
+	allows := "[allow subscription " + subscriber + " again, with 5 waiting messages; its queue gets none until the queue's policy allows the topic]"
 	for _, mistake := range []string{
 		strings.Replace(grant, `"Action"`, `"Resource":"arn:aws:sns:*:*:event","Action"`, 1), strings.Replace(grant, analytics.account(), "111122223333", 1), "",
 	} {
 		shop.equal("changes by "+mistake, shop.replacePolicy(topicRoute, mistake), suspends)
 		p.awaitReason("events", "inbox", "no longer allows")
 		p.awaitHealth("suspended", 5)
-		shop.equal("changes by the grant", shop.replacePolicy(topicRoute, grant), resumes)
+		shop.equal("changes by the grant", shop.replacePolicy(topicRoute, grant), allows)
 		p.awaitReason("events", "inbox", "its policy does not allow this topic")
 	}
 	suspensionFires()

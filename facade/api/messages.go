@@ -226,6 +226,9 @@ type Purged struct {
 	Source   string `json:"source"`
 	DryRun   bool   `json:"dry_run"`
 	Messages int64  `json:"messages"`
+	InFlight int64  `json:"in_flight,omitzero"` // selected dead letters that stay
+	// OfOtherQueues counts the selected dead letters that the queue stores as a dead-letter queue, including those in flight.
+	OfOtherQueues int64 `json:"of_other_queues,omitzero"`
 }
 
 // Withdrawal is the request to dead-letter one message.
@@ -303,6 +306,6 @@ type Job struct {
 	Created      time.Time    `json:"created"`
 	Updated      time.Time    `json:"updated"`
 	FilterErrors FilterErrors `json:"filter_errors,omitzero"`
-	// Second is in the response to a redrive if both the group and its dead-letter queue have dead letters.
+	// Second is in the response to a redrive whose dead letters are in several places. It can have a Second itself.
 	Second *Job `json:"dead_letter_queue_job,omitempty"`
 }

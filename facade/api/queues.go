@@ -194,7 +194,8 @@ type PolicyGrant struct {
 type Suspension struct {
 	Subscription string `json:"subscription"`
 	Suspended    bool   `json:"suspended"`
-	Redirected   bool   `json:"redirected,omitzero"` // its messages go to its dead-letter queue, if that allows the topic
+	Redirected   bool   `json:"redirected,omitzero"`   // its messages go to its dead-letter queue, if that allows the topic
+	AwaitsQueue  bool   `json:"awaits_queue,omitzero"` // it is allowed again, but its queue does not admit the topic
 	Backlog      int64  `json:"backlog"`
 }
 
@@ -206,6 +207,8 @@ func (s Suspension) String() string {
 	switch {
 	case s.Redirected:
 		return fmt.Sprintf("suspend subscription %s, with %s; its dead-letter queue gets them if it allows the topic", s.Subscription, messages)
+	case s.AwaitsQueue:
+		return fmt.Sprintf("allow subscription %s again, with %s; its queue gets none until the queue's policy allows the topic", s.Subscription, messages)
 	case s.Suspended:
 		return fmt.Sprintf("suspend subscription %s, and keep its %s", s.Subscription, messages)
 	}

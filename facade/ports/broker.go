@@ -55,6 +55,7 @@ type Queues interface {
 	ChangeSQS(context.Context, domain.QueueRef, func(map[string]string) (domain.SQSChange, error)) error
 	// Purge returns how many messages it has removed, or would remove.
 	Purge(context.Context, domain.QueueRef, domain.Purge) (int64, error)
+	PurgeSelected(context.Context, domain.QueueRef, domain.Purge) (domain.Purged, error)
 	DeleteQueue(context.Context, domain.QueueRef) error
 	// DeleteEmptyQueue fails instead of losing a message, even one that arrives during the call.
 	DeleteEmptyQueue(context.Context, domain.QueueRef) error

@@ -61,11 +61,11 @@ func (a *Adapter) purgeQueue(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	n, err := a.svc.Purge(c, p)
+	purged, err := a.svc.Purge(c, p)
 	if err != nil {
 		return err
 	}
-	return c.JSON(http.StatusOK, api.Purged{Source: string(p.Source), DryRun: p.DryRun, Messages: n})
+	return c.JSON(http.StatusOK, purged)
 }
 
 func parsePurge(body []byte) (domain.Purge, error) {

@@ -7,6 +7,7 @@ import (
 	"dms/facade/api"
 	"dms/facade/decode"
 	"dms/facade/middleware"
+	"dms/facade/service"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
 )
@@ -35,8 +36,10 @@ func (a *Adapter) redriveDeadLetters(c *middleware.Call) error {
 		return err
 	}
 	item := newJobItem(jobs[0])
-	if len(jobs) > 1 {
-		item.Second = new(newJobItem(jobs[1]))
+	last := &item
+	for _, job := range jobs[1:] {
+		last.Second = new(newJobItem(job))
+		last = last.Second
 	}
 	if req.DryRun {
 		return c.JSON(http.StatusOK, item)
@@ -128,14 +131,8 @@ func (a *Adapter) checkRedrive(c *middleware.Call, group domain.GroupID, req dom
 		}
 	}
 	g, err := groupToCheck(c, a.Broker, group)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case g.Routing.Target != nil && req.Target == domain.ToGroup:
-		return c.CheckRouting(c.Queue.Queue, g.Routing)
-	case g.Routing.Target != nil && req.Target == domain.ToOther:
-		// No consumer has failed these messages: deleting the target queue dead-letters all of them.
-		return c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
 	}
-	return nil
+	return service.CheckRedriveOf(c, g, req.Target)
 }

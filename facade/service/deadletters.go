@@ -93,8 +93,8 @@ func (s *Service) AcknowledgeStored(c *middleware.Call, holder domain.QueueID, s
 	return err
 }
 
-// Redrive redrives the dead letters of a group of the call's queue or, without a group, those in that dead-letter queue. It
-// returns one job, or two if both the group and its dead-letter queue have dead letters.
+// Redrive redrives the dead letters of a group of the call's queue or, without a group, all those of that dead-letter queue. It
+// returns one job for each place that has dead letters, and at least one.
 func (s *Service) Redrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) (jobs []domain.Job, err error) {
 	var all []domain.DeadLetterQueue
 	if group == "" || len(req.Sequences) == 0 {
@@ -105,7 +105,8 @@ func (s *Service) Redrive(c *middleware.Call, group domain.GroupID, req domain.R
 	if group == "" && !isItself(all) {
 		return nil, errcode.Errorf(errcode.BadManageBody, "group_id is required, unless the queue is a dead-letter queue")
 	}
-	ref, parts := domain.GroupRef{QueueRef: c.Queue, Group: group}, []domain.Redrive{req}
+	ref := domain.GroupRef{QueueRef: c.Queue, Group: group}
+	parts := []redrivePart{{ref, req}}
 	if len(all) > 0 {
 		own, held, err := s.whereToRedrive(c, ref, all[0].Holder)
 		if err != nil {
@@ -115,20 +116,85 @@ func (s *Service) Redrive(c *middleware.Call, group domain.GroupID, req domain.R
 			parts = nil
 		}
 		if held {
-			if req, err = s.heldRedrive(c, all[0], req); err != nil {
+			inHolder, err := s.heldRedrive(c, all[0], req)
+			if err != nil {
 				return nil, err
 			}
-			parts = append(parts, req)
+			parts = append(parts, redrivePart{ref, inHolder})
 		}
 	}
+	if group == "" && len(req.Sequences) == 0 {
+		own, err := s.ownFailures(c, all[1:], req)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, own...)
+	}
 	for _, part := range parts {
-		job, err := s.Broker.Redrive(c.Context(), ref, part)
+		job, err := s.Broker.Redrive(c.Context(), part.group, part.request)
 		if err != nil {
 			return nil, err
 		}
 		jobs = append(jobs, job)
 	}
 	return jobs, nil
+}
+
+// redrivePart is the request for one job of a redrive.
+type redrivePart struct {
+	group   domain.GroupRef
+	request domain.Redrive
+}
+
+// ownFailures returns the parts of a redrive for the messages that have failed in the call's dead-letter queue itself. Its groups store
+// them, or its own dead-letter queues do.
+func (s *Service) ownFailures(c *middleware.Call, holders []domain.DeadLetterQueue, req domain.Redrive) (parts []redrivePart, _ error) {
+	_, groups, err := s.Broker.Groups(c.Context(), c.Queue, domain.GroupView{Counters: true, DeadLetters: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range groups {
+		if g.DeadAvailable == 0 {
+			continue
+		}
+		if req.Target == domain.ToQueue {
+			if err := c.Enforce(c.Queue.Queue, policy.Send); err != nil {
+				return nil, err
+			}
+		}
+		if err := CheckRedriveOf(c, g, req.Target); err != nil {
+			return nil, err
+		}
+		parts = append(parts, redrivePart{g.Ref, req})
+	}
+	ref := domain.GroupRef{QueueRef: c.Queue}
+	for _, d := range holders {
+		counted, err := s.Broker.Redrive(c.Context(), ref, domain.Redrive{Target: domain.ToQueue, DryRun: true, Holder: &d.Holder})
+		if err != nil {
+			return nil, err
+		}
+		if counted.Total == 0 {
+			continue
+		}
+		inHolder, err := s.heldRedrive(c, d, req)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, redrivePart{ref, inHolder})
+	}
+	return parts, nil
+}
+
+// CheckRedriveOf returns an error unless the caller may redrive the dead letters of a group with a target in this way.
+func CheckRedriveOf(c *middleware.Call, g domain.Group, to domain.Target) error {
+	switch {
+	case g.Routing.Target != nil && to == domain.ToGroup:
+		return c.CheckRouting(c.Queue.Queue, g.Routing)
+	case g.Routing.Target != nil && to == domain.ToOther:
+		// No consumer has failed these messages: deleting the target queue dead-letters all of them.
+		return c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
+	}
+	return nil
 }
 
 // whereToRedrive reports whether a group stores dead letters, and whether its dead-letter queue needs a job. One of them is true.
@@ -158,6 +224,9 @@ func (s *Service) heldRedrive(c *middleware.Call, d domain.DeadLetterQueue, req 
 	}
 	if req.Target == domain.ToOther { // any queue can be named in a redrive policy, so its messages need not be dead letters
 		return req, c.CheckData(middleware.MovesMessages, d.Queue, "a redrive from a dead-letter queue to another queue")
+	}
+	if len(d.Sources) == 0 && !d.Shared && !c.ManagesProject() {
+		return req, errcode.Errorf(errcode.AccessDenied, `a redrive from a former dead-letter queue to its sources requires the "manage" permission on the project`)
 	}
 	var denied error
 	for _, g := range d.Sources {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dms/facade/api"
 	"dms/facade/apierror"
 	"dms/facade/aws/awserr"
 	"dms/facade/middleware"
@@ -107,10 +108,10 @@ func (s *Service) DeleteQueue(c *middleware.Call) error {
 }
 
 // Purge purges the call's queue for any API, and adds the source and the count to the audit record.
-func (s *Service) Purge(c *middleware.Call, p domain.Purge) (total int64, _ error) {
+func (s *Service) Purge(c *middleware.Call, p domain.Purge) (total api.Purged, _ error) {
 	if !p.Search().Empty() {
 		if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "selecting dead letters by their cause or contents"); err != nil {
-			return 0, err
+			return total, err
 		}
 	}
 	c.Info.DryRun, c.Info.Object.Source = p.DryRun, string(p.Source)
@@ -119,19 +120,33 @@ func (s *Service) Purge(c *middleware.Call, p domain.Purge) (total int64, _ erro
 	}
 	parts, err := s.purgeParts(c, p)
 	if err != nil {
-		return 0, err
+		return total, err
 	}
+	total = api.Purged{Source: string(p.Source), DryRun: p.DryRun}
 	for _, part := range parts {
-		n, err := s.Broker.Purge(c.Context(), c.Queue, part)
+		n, err := s.purgePart(c, part)
 		if err != nil {
-			return 0, err
+			return api.Purged{}, err
 		}
-		if total += n; !p.DryRun {
+		total.Messages += n.Messages
+		total.InFlight += n.InFlight
+		if part.Holder != nil && part.Holder.From == "" {
+			total.OfOtherQueues += n.Messages + n.InFlight
+		}
+		if !p.DryRun {
 			c.Info.Object.Messages = cmp.Or(c.Info.Object.Messages, new(int64))
-			*c.Info.Object.Messages += n // an SQS purge has two sources
+			*c.Info.Object.Messages += n.Messages // an SQS purge has two sources
 		}
 	}
 	return total, nil
+}
+
+func (s *Service) purgePart(c *middleware.Call, p domain.Purge) (domain.Purged, error) {
+	if p.Selective() || p.Holder != nil {
+		return s.Broker.PurgeSelected(c.Context(), c.Queue, p)
+	}
+	n, err := s.Broker.Purge(c.Context(), c.Queue, p)
+	return domain.Purged{Messages: n}, err
 }
 
 // CancelJob cancels a job of a queue or a project, and adds the job with its queue and group to the audit record.

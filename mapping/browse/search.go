@@ -63,6 +63,7 @@ func filterable(m domain.Peeked) filter.Message {
 	f := filter.Message{Sequence: m.Sequence, ID: string(m.ID), Sent: m.Sent, MessageTags: m.MessageTags, Payload: m.Payload}
 	if m.Dead != nil {
 		f.Reason = m.Dead.Reason
+		f.Unnumbered = m.Sequence == 0 // it has failed in another system
 	}
 	return f
 }

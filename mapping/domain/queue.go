@@ -197,6 +197,12 @@ type Purge struct {
 	Acknowledge    bool // with Holder: a consumer has processed the dead letters, so they count as acknowledged instead of skipped
 }
 
+// Purged is the result of a purge of selected dead letters.
+type Purged struct {
+	Messages int64
+	InFlight int64 // selected and not removed, because they are in flight or follow such a one with the same FIFO key
+}
+
 // Search returns the conditions on the dead letters' contents.
 func (p Purge) Search() Search {
 	return Search{Filter: p.Filter, QueueSequences: p.QueueSequences}.Where("cause", p.Cause)

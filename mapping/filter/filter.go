@@ -19,6 +19,7 @@ import (
 // Message is what a search can use of a message.
 type Message struct {
 	Sequence    uint64
+	Unnumbered  bool // Sequence is unknown
 	ID          string
 	Sent        time.Time
 	MessageTags []string
@@ -105,6 +106,6 @@ func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (domain.
 	}
 	return f.expr.Evaluate(ctx, expression.Message{
 		Body: p.Body, Attributes: p.Attributes, MessageTags: m.MessageTags, GroupKey: p.GroupKey, ID: m.ID, Sequence: m.Sequence, Sent: m.Sent,
-		Size: len(m.Payload), Reason: m.Reason,
+		Size: len(m.Payload), Reason: m.Reason, Unnumbered: m.Unnumbered,
 	}, explain)
 }

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"dms/facade/api"
+	"dms/mapping/domain"
 )
 
 // This file counts the messages that a command deletes, for its prompt.
@@ -25,9 +27,24 @@ func (s *session) describeContents(q api.Queue) string {
 			redriven += api.Value(g.Outcomes).Redriven.Backlog
 			dead += api.Value(g.DeadAvailable)
 		}
-		ofGroups = Counted(redriven, "redriven message") + ", " + Counted(dead, "dead letter")
+		ofGroups = Counted(redriven, "redriven message") + ", " + s.describeDeadLetters(q, dead)
 	}
 	return fmt.Sprintf("%s, %s, %s and %s", Counted(q.Messages, "stored message"), delayed, ofGroups, Counted(q.Groups, "group"))
+}
+
+// describeDeadLetters adds the dead letters that a queue stores as a dead-letter queue to those that its groups store.
+func (s *session) describeDeadLetters(q api.Queue, ofGroups int64) string {
+	if q.Messages == 0 || strings.HasPrefix(q.Name, domain.TopicPrefix) {
+		return Counted(ofGroups, "dead letter")
+	}
+	counted, err := s.Purge(s.cmd.Context(), q.ID, api.Purge{Source: string(domain.InDead), DryRun: true})
+	switch {
+	case err != nil:
+		return "at least " + Counted(ofGroups, "dead letter")
+	case counted.OfOtherQueues == 0:
+		return Counted(ofGroups, "dead letter")
+	}
+	return fmt.Sprintf("%s (%d among the stored messages)", Counted(ofGroups+counted.OfOtherQueues, "dead letter"), counted.OfOtherQueues)
 }
 
 // describeOlder says how many messages of a queue a retention period would delete now. Counting them needs the inspect permission.

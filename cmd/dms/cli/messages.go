@@ -63,7 +63,10 @@ func (o source) list(queue string, messages []api.Peeked) ([]listedMessage, [][]
 		} else if o.dead {
 			listed.Sequence, listed.DeadSequence = m.QueueSequence(queue), m.Sequence
 			cells = append(cells, api.Value(m.Dead).Reason)
-			cells[0] = number(listed.Sequence)
+			cells[0] = "-" // a migrated dead letter has never been in this queue
+			if listed.Sequence > 0 {
+				cells[0] = number(listed.Sequence)
+			}
 		}
 		all, table = append(all, listed), append(table, cells)
 	}
@@ -138,16 +141,38 @@ func (ids chosenIDs) field() (field api.Nullable[[]string]) {
 	return field
 }
 
-// check returns an error if fewer dead letters were found than IDs were given.
-func (ids chosenIDs) check(found int64) error {
+// unmatched returns the IDs for which a dry run counts no dead letter. A total cannot tell, because one ID can select a dead letter in
+// each group. A single ID needs no dry run, and is left to check.
+func (ids chosenIDs) unmatched(count func(one chosenIDs) (int64, error)) (missing []string, _ error) {
+	if len(ids) < 2 {
+		return nil, nil
+	}
+	for _, id := range ids {
+		n, err := count(chosenIDs{id})
+		if err != nil {
+			return nil, err
+		}
+		if n == 0 {
+			missing = append(missing, id)
+		}
+	}
+	return missing, nil
+}
+
+// check returns an error if an ID has selected nothing. missing is the result of unmatched.
+func (ids chosenIDs) check(found int64, missing []string) error {
 	distinct := make(map[string]bool)
 	for _, id := range ids {
 		distinct[strings.ToLower(id)] = true
 	}
-	if found < int64(len(distinct)) {
-		return fmt.Errorf("%s selected only %s; the others are not dead letters here, or are in flight", Counted(len(distinct), "ID"), Counted(found, "dead letter"))
+	if len(missing) == 0 && found >= int64(len(distinct)) {
+		return nil
 	}
-	return nil
+	others := "the others are"
+	if len(missing) > 0 {
+		others = "the messages with these IDs (" + strings.Join(missing, ", ") + ") are"
+	}
+	return fmt.Errorf("%s selected only %s; %s not dead letters here, or are in flight", Counted(len(distinct), "ID"), Counted(found, "dead letter"), others)
 }
 
 func newList() *cobra.Command {

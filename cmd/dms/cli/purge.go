@@ -42,15 +42,25 @@ func (o *purgeFlags) run(s *session, args []string) error {
 		return err
 	}
 	if prompts(s.cmd) {
-		n, err := o.purge(s, queue, g.ID, true)
+		counted, err := o.purge(s, queue, g.ID, true)
 		if err != nil {
 			return err
 		}
-		if err := s.confirm("Purge %s in queue %q (%s)", o.describe(), args[0], Counted(n, "message")); err != nil {
+		if err := s.confirm("Purge %s in queue %q (%s)", o.describe(), args[0], Counted(counted.Messages, "message")); err != nil {
 			return err
 		}
 	}
-	n, err := o.purge(s, queue, g.ID, o.dryRun)
+	missing, err := o.ids.unmatched(func(one chosenIDs) (int64, error) {
+		single := *o
+		single.ids = one
+		counted, err := single.purge(s, queue, g.ID, true)
+		return counted.Messages, err
+	})
+	if err != nil {
+		return err
+	}
+	purged, err := o.purge(s, queue, g.ID, o.dryRun)
+	n := purged.Messages
 	if err != nil {
 		return fmt.Errorf("after %s: %w", Counted(n, "message"), err)
 	}
@@ -58,7 +68,12 @@ func (o *purgeFlags) run(s *session, args []string) error {
 	if o.dryRun {
 		summary = Counted(n, "message") + " would be purged"
 	}
-	return errors.Join(s.Show(map[string]int64{"messages": n}, [][]string{{summary}}), o.ids.check(n))
+	result := map[string]int64{"messages": n}
+	if purged.InFlight > 0 {
+		result["in_flight"] = purged.InFlight
+		summary += fmt.Sprintf(" (%d skipped: in flight, or behind one in flight with the same FIFO key)", purged.InFlight)
+	}
+	return errors.Join(s.Show(result, [][]string{{summary}}), o.ids.check(n, missing))
 }
 
 func (o *purgeFlags) describe() string {
@@ -81,7 +96,7 @@ func (o *purgeFlags) describe() string {
 }
 
 // purge returns the number of messages, also of those that it has purged before an error.
-func (o *purgeFlags) purge(s *session, queue, group string, dryRun bool) (total int64, _ error) {
+func (o *purgeFlags) purge(s *session, queue, group string, dryRun bool) (total api.Purged, _ error) {
 	sources := []string{o.from.name()}
 	if o.from == (source{}) {
 		sources = []string{"delayed", "queue"} // in this order, so that none escapes by becoming due
@@ -93,7 +108,8 @@ func (o *purgeFlags) purge(s *session, queue, group string, dryRun bool) (total 
 		if err != nil {
 			return total, err
 		}
-		total += purged.Messages
+		total.Messages += purged.Messages
+		total.InFlight += purged.InFlight
 	}
 	return total, nil
 }

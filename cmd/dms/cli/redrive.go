@@ -29,6 +29,15 @@ func newRedrive(to string) *cobra.Command {
 		if r.All && (group != "" || r.Other == nil) {
 			return Usage("--all requires --to QUEUE, and cannot be combined with GROUP")
 		}
+		missing, err := ids.unmatched(func(one chosenIDs) (int64, error) {
+			single := r
+			single.IDs = one.field()
+			single.DryRun = true
+			return s.countRedriven(q, single)
+		})
+		if err != nil {
+			return err
+		}
 		job, err := s.Redrive(s.cmd.Context(), q, r)
 		if err != nil {
 			return err
@@ -38,7 +47,7 @@ func newRedrive(to string) *cobra.Command {
 			verb = "moved"
 			job, err = s.awaitJob(job)
 		}
-		if second != nil {
+		for ; second != nil; second = second.Second {
 			more, failed := *second, error(nil)
 			if !r.DryRun {
 				more, failed = s.awaitJob(more)
@@ -49,12 +58,13 @@ func newRedrive(to string) *cobra.Command {
 		if job.Total == 0 && group == "" && !r.All {
 			s.cmd.PrintErrln("To move messages that have not failed in DMS, pass --all and --to QUEUE.")
 		}
-		return errors.Join(err, s.showJob(job, verb), ids.check(job.Moved+job.Failed))
+		return errors.Join(err, s.showJob(job, verb), ids.check(job.Moved+job.Failed, missing))
 	}), "dms message redrive orders billing --dry-run", "dms message redrive orders billing --rate 100", "dms message redrive orders-dlq --filter 'body.total > 100'")
 	cmd.Long = cmd.Short + `.
 
 A group's dead letters include its messages in its dead-letter queue. Without GROUP,
-QUEUE must be a dead-letter queue, and each dead letter returns to where it failed.
+QUEUE must be a dead-letter queue. The command then covers all that "dms message list
+--dead" shows, and each dead letter returns to where it failed.
 Messages that were sent to a dead-letter queue directly are moved only with --all.`
 	cmd.Flags().StringVar(&r.Target, "to", to, `target: "group" (where they failed), "queue" (all groups of that queue) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
@@ -63,6 +73,15 @@ Messages that were sent to a dead-letter queue directly are moved only with --al
 	ids.flag(cmd)
 	searchFlags(cmd, &search)
 	return cmd
+}
+
+// countRedriven returns how many dead letters a dry run selects in all its jobs.
+func (s *session) countRedriven(queue string, dryRun api.Redrive) (n int64, _ error) {
+	first, err := s.Redrive(s.cmd.Context(), queue, dryRun)
+	for job := &first; job != nil; job = job.Second {
+		n += job.Moved + job.Failed
+	}
+	return n, err
 }
 
 // newRedriveQueue returns the former command for dead-letter queues.

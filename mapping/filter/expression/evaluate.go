@@ -64,6 +64,9 @@ func (e *evaluation) evaluate(n *node) any {
 	case constant:
 		return n.value
 	case variable:
+		if e.message.Unnumbered && n.name == "sequence" {
+			return e.fail(failure{node: n, problem: "the dead letter has none in this queue"})
+		}
 		return e.load(e.variable(n.name))
 	case local:
 		return e.locals[n.slot]

@@ -32,6 +32,7 @@ type Message struct {
 	Sent         time.Time
 	Size         int
 	Reason       string
+	Unnumbered   bool // Sequence is unknown, so an expression that needs it fails
 }
 
 // Evaluate returns an error only if the context ends. With explain, the verdict also gives the reason for a mismatch.

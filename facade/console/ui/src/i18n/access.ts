@@ -41,6 +41,7 @@ export const access = {
   'shared.failing': ['Failing', 'En échec'],
   'shared.paused': ['Paused by the topic’s project', 'Suspendu par le projet de la rubrique'],
   'access.suspended': ['Subscription {name} is suspended. {n, plural, one {# waiting message is} other {# waiting messages are}} kept.', 'L’abonnement {name} est suspendu. {n, plural, one {# message en attente est conservé} other {# messages en attente sont conservés}}.'],
+  'access.awaitsqueue': ['Subscription {name} is allowed again, with {n, plural, one {# waiting message} other {# waiting messages}}. Its queue gets none until the policy of that queue allows the topic.', 'L’abonnement {name} est de nouveau autorisé, avec {n, plural, one {# message} other {# messages}} en attente. Sa file ne reçoit rien tant que sa stratégie n’autorise pas la rubrique.'],
   'access.resumed': ['Subscription {name} resumes with {n, plural, one {# waiting message} other {# waiting messages}}.', 'L’abonnement {name} reprend avec {n, plural, one {# message} other {# messages}} en attente.'],
   'shared.suspended': ['Not allowed by this queue', 'Non autorisé par cette file'],
   'shared.revoked': ['No longer allowed by the topic', 'Plus autorisé par la rubrique'],

@@ -189,6 +189,7 @@ export const messages = {
   'peek.noneavailable': ['No messages are ready yet', 'Aucun message prêt pour l’instant'],
   'dead.redrive': ['Redrive…', 'Relancer…'],
   'dead.redriven': ['Redrive {n}…', 'Relancer {n}…'],
+  'dead.leftinflight': ['{n, plural, one {# dead letter stays, because it is} other {# dead letters stay, because they are}} in flight or behind one in flight.', '{n, plural, one {# lettre morte reste, car elle est} other {# lettres mortes restent, car elles sont}} en cours de traitement ou derrière une lettre qui l’est.'],
   'dead.select': ['Select message {n}', 'Sélectionner le message {n}'],
   'dead.selectall': ['Select all messages', 'Sélectionner tous les messages'],
   'dead.onegroup': ['Choose a consumer group first.', 'Choisissez d’abord un groupe de consommateurs.'],

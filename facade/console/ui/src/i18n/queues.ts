@@ -39,6 +39,7 @@ export const queues = {
   'queues.nextpage': ['Next page', 'Page suivante'],
   'delete.title': ['{n, plural, one {Delete # queue?} other {Delete # queues?}}', '{n, plural, one {Supprimer # file ?} other {Supprimer # files ?}}'],
   'delete.text': ['All messages, dead letters and consumer groups will be deleted. This cannot be undone.', 'Tous les messages, lettres mortes et groupes de consommateurs seront supprimés. C’est irréversible.'],
+  'delete.storeddead': ['{n, plural, one {# dead letter is} other {# dead letters are}} among the stored messages', '{n, plural, one {# lettre morte figure} other {# lettres mortes figurent}} parmi les messages stockés'],
   'delete.row': ['{messages, plural, one {# stored message} other {# stored messages}}, {redriven, plural, =0 {} one {# redriven message, } other {# redriven messages, }}{delayed, plural, one {# delayed message} other {# delayed messages}}, {dead, plural, one {# dead letter} other {# dead letters}}, {groups, plural, one {# consumer group} other {# consumer groups}}', '{messages, plural, one {# message stocké} other {# messages stockés}}, {redriven, plural, =0 {} one {# message relancé, } other {# messages relancés, }}{delayed, plural, one {# message différé} other {# messages différés}}, {dead, plural, one {# lettre morte} other {# lettres mortes}}, {groups, plural, one {# groupe de consommateurs} other {# groupes de consommateurs}}'],
   'delete.word': ['delete', 'supprimer'],
   'delete.deleted': ['Deleted', 'Supprimée'],

@@ -4,3 +4,9 @@ import type { Message } from '../api/types';
 export function queueSequence(m: Pick<Message, 'sequence' | 'dead'>, listed: string): number {
   return !m.dead || m.dead.dead_letter_queue_id === listed ? m.sequence : m.dead.source_sequence;
 }
+
+/** sequenceLabel formats queueSequence. A migrated dead letter has no number in the queue in which it failed. */
+export function sequenceLabel(m: Pick<Message, 'sequence' | 'dead'>, listed: string, format: (n: number) => string): string {
+  const n = queueSequence(m, listed);
+  return m.dead && !n ? '–' : format(n);
+}

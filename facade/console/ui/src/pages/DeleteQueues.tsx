@@ -5,7 +5,7 @@ import { useQueries, useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { ApiError, json } from '../api/http';
 import { countContents, countGroupContents } from '../api/queries';
-import type { DeletedQueues, Queue } from '../api/types';
+import type { DeletedQueues, Purged, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
 import { sentence } from '../app/words';
@@ -30,15 +30,26 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
   // The report does not tell redriven messages from the rest of a backlog.
   const occupied = queues.filter((queue) => groupsOf(queue).some((g) => g.available_messages + g.dead_letters > 0));
   const details = useQueries({ queries: occupied.map((queue) => countGroupContents(project, queue.id)) });
-  const counting = contents.isPending || details.some((d) => d.isPending);
+  // The stored messages of a dead-letter queue are dead letters too, which only a dry run counts exactly.
+  const filled = queues.filter((queue) => !isTopic(queue) && contents.data?.queues.some((q) => q.id === queue.id && q.messages > 0));
+  const letters = useQueries({
+    queries: filled.map((queue) => {
+      const request = { method: 'POST', path: `/queues/${queue.id}/purge`, body: JSON.stringify({ source: 'dead_letters', dry_run: true }) } as const;
+      return { queryKey: ['dry', project, request], queryFn: ({ signal }: { signal: AbortSignal }) => json<Purged>(project, request, { signal }) };
+    }),
+  });
+  const counting = contents.isPending || [...details, ...letters].some((d) => d.isPending);
   const describe = (queue: Queue) => {
     const counts = contents.data?.queues.find((q) => q.id === queue.id);
     const groups = groupsOf(queue).length;
     const held = occupied.includes(queue) ? details[occupied.indexOf(queue)]?.data?.groups : [];
-    if (!counts || !held || groups < queue.group_count) return t(counting ? 'redrive.counting' : 'delete.unknown');
+    const stored = letters[filled.indexOf(queue)];
+    if (!counts || !held || (stored && !stored.data) || groups < queue.group_count) return t(counting ? 'redrive.counting' : 'delete.unknown');
     const redriven = held.reduce((n, g) => n + (g.outcomes?.redriven.backlog ?? 0), 0);
     const dead = held.reduce((n, g) => n + (g.available_deadletters ?? 0), 0);
-    return t('delete.row', { messages: counts.messages, redriven, delayed: counts.scheduled_messages, dead, groups });
+    const ofOthers = stored?.data?.of_other_queues ?? 0;
+    const row = t('delete.row', { messages: counts.messages, redriven, delayed: counts.scheduled_messages, dead: dead + ofOthers, groups });
+    return ofOthers > 0 ? `${row} (${t('delete.storeddead', { n: ofOthers })})` : row;
   };
 
   const run = async () => {

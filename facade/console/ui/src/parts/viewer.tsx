@@ -20,7 +20,7 @@ import { curl } from '../lib/code';
 import { attributesOf, textOf } from '../lib/content';
 import { download } from '../lib/export';
 import { displayName, hasTextBodies, isTopic } from '../lib/queuekind';
-import { queueSequence } from '../lib/sequence';
+import { sequenceLabel } from '../lib/sequence';
 import { useLive } from '../live/live';
 import { Body, BodySize } from './body';
 import { AsCode } from './code';
@@ -120,7 +120,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
   ];
   return (
     <Panel
-      header={t(message.dead ? 'dead.title' : 'viewer.title', { n: f.count(queueSequence(message, queue.id)) })}
+      header={t(message.dead ? 'dead.title' : 'viewer.title', { n: sequenceLabel(message, queue.id, f.count) })}
       onClose={onClose}
       actions={
         <SpaceBetween direction="horizontal" size="xxs" alignItems="center">

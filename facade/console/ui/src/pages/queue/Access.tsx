@@ -37,8 +37,8 @@ export function usePolicy(queue: Queue) {
   const flash = useFlash();
   const replace = async (policy: string) => {
     const { warnings = [], subscription_changes: changes = [] } = await json<Queue>(project, policyRequest(queue, policy));
-    const effects = [...changes.map((c) => t(c.suspended ? 'access.suspended' : 'access.resumed', { name: c.subscription, n: c.backlog })), ...warnings];
-    const type = warnings.length > 0 || changes.some((c) => c.suspended) ? 'warning' : 'success';
+    const effects = [...changes.map((c) => t(c.suspended ? 'access.suspended' : c.awaits_queue ? 'access.awaitsqueue' : 'access.resumed', { name: c.subscription, n: c.backlog })), ...warnings];
+    const type = warnings.length > 0 || changes.some((c) => c.suspended || c.awaits_queue) ? 'warning' : 'success';
     if (effects.length > 0) flash({ type, content: effects.map((text) => <div key={text}><Visible text={text} /></div>) });
     await client.invalidateQueries({ queryKey: ['queue'] });
   };

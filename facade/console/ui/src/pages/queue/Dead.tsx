@@ -16,7 +16,7 @@ import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { displayName, isTopic, sqsGroup } from '../../lib/queuekind';
-import { queueSequence } from '../../lib/sequence';
+import { sequenceLabel } from '../../lib/sequence';
 import { oneLine } from '../../lib/visible';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
@@ -179,7 +179,7 @@ function Letters({ queue, health }: HealthTabProps) {
           onSelectionChange={(e) => setSelected(e.detail.selectedItems)}
           onRowClick={(e) => setShown(e.detail.item)}
           enableKeyboardNavigation
-          ariaLabels={{ tableLabel: t('queue.dead'), selectionGroupLabel: t('queue.dead'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: queueSequence(m, queue.id) }) }}
+          ariaLabels={{ tableLabel: t('queue.dead'), selectionGroupLabel: t('queue.dead'), allItemsSelectionLabel: () => t('dead.selectall'), itemSelectionLabel: (_, m) => t('dead.select', { n: sequenceLabel(m, queue.id, String) }) }}
           header={
             <Header
               counter={list.length > 0 ? `(${f.count(list.length)}${found.hasNextPage ? '+' : ''})` : ''}
@@ -200,7 +200,7 @@ function Letters({ queue, health }: HealthTabProps) {
             </Header>
           }
           columnDefinitions={fitColumns(narrow || Boolean(shown), ['sequence', 'reason', ...(narrow ? [] : ['body'])], [
-            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: queueSequence(m, queue.id) })}>{f.count(queueSequence(m, queue.id))}</Button></span> },
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: sequenceLabel(m, queue.id, String) })}>{sequenceLabel(m, queue.id, f.count)}</Button></span> },
             { id: 'reason', header: t('viewer.reason'), cell: (m) => <><span className="cell clamped dead-facts"><Visible text={oneLine(m.dead?.reason.split('\n')[0] || '–', 200)} /></span>{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 160 },
             ...groupKeyColumn(t, queue, list),

@@ -26,8 +26,9 @@ export function DeleteLetters({ queue, selection: { queue: holder, ...selection 
   const request = { method: 'POST', path: `/queues/${holder ?? queue}/purge`, body: JSON.stringify(body) } as const;
   const dry = useQuery({ queryKey: ['dry', project, request], queryFn: ({ signal }) => json<Purged>(project, { ...request, body: JSON.stringify({ ...body, dry_run: true }) }, { signal }) });
   const run = async () => {
-    const { messages } = await json<Purged>(project, request);
-    flash({ type: 'success', content: t('dead.deleted', { n: messages }) });
+    const { messages, in_flight: left } = await json<Purged>(project, request);
+    const deleted = t('dead.deleted', { n: messages });
+    flash(left ? { type: 'warning', content: `${deleted} ${t('dead.leftinflight', { n: left })}` } : { type: 'success', content: deleted });
     onDone();
     await Promise.all(['groups', 'peek'].map((name) => client.invalidateQueries({ queryKey: [name] })));
   };
@@ -42,6 +43,7 @@ export function DeleteLetters({ queue, selection: { queue: holder, ...selection 
       onClose={onClose}
     >
       {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : t('dead.deletetext')}
+      {dry.data?.in_flight ? <div>{t('dead.leftinflight', { n: dry.data.in_flight })}</div> : null}
     </Dialog>
   );
 }

@@ -27,6 +27,9 @@ interface Props {
 
 const targets = ['group', 'queue', 'other'] as const;
 
+/** Each group and dead-letter queue that has dead letters gets a job of its own. */
+const movedByAll = (job?: Job): number => (job ? job.moved + movedByAll(job.dead_letter_queue_job) : 0);
+
 /** RedriveDialog says first how many it is about. */
 export function RedriveDialog({ queue, name, selection: { queue: holder, ...selection }, onDone, onClose }: Props) {
   const t = useT();
@@ -61,8 +64,7 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
     queryFn: ({ signal }) => json<Job>(project, { method: 'POST', path, body: JSON.stringify({ ...body, dry_run: true }) }, { signal }),
     enabled: ready,
   });
-  // The group's dead-letter queue can have a job of its own.
-  const moved = dry.data && dry.data.moved + (dry.data.dead_letter_queue_job?.moved ?? 0);
+  const moved = dry.data && movedByAll(dry.data);
   const run = async () => {
     await json<Job>(project, request);
     flash({ type: 'success', content: t('redrive.started') });
