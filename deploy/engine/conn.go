@@ -2,6 +2,7 @@ package engine
 
 import (
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,12 +14,24 @@ func (m *Server) Conn(opts ...nats.Option) (*nats.Conn, error) {
 	return dial(m, opts)
 }
 
+// handshakeAttempts limits how often dial repeats a handshake that the server's first ping has overtaken.
+const handshakeAttempts = 5
+
 // dial connects through p. The connection reconnects until it is closed.
 func dial(p nats.InProcessConnProvider, opts []nats.Option) (*nats.Conn, error) {
-	return nats.Connect("", append([]nats.Option{
+	opts = append([]nats.Option{
 		nats.InProcessServer(p), nats.IgnoreDiscoveredServers(), nats.MaxReconnects(-1), nats.Timeout(routeHandshake),
 		nats.ReconnectWait(50 * time.Millisecond), nats.ReconnectJitter(20*time.Millisecond, 20*time.Millisecond),
-	}, opts...)...)
+	}, opts...)
+	for attempt := 1; ; attempt++ {
+		conn, err := nats.Connect("", opts...)
+		// The server pings a new client after two seconds. On a busy machine, that can precede its response to the handshake, which
+		// nats.go reports only as text.
+		overtaken := err != nil && strings.Contains(err.Error(), "expected 'PONG', got 'PING'")
+		if !overtaken || attempt == handshakeAttempts {
+			return conn, err
+		}
+	}
 }
 
 // handshakeWrites is the number of writes that a NATS client makes before it first reads a response.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"dms/tenancy"
@@ -93,10 +92,8 @@ func (a *Accounts) dial(ctx context.Context, id tenancy.ProjectID, options []nat
 		if nc, err = a.opts.Dial(append(slices.Clone(options), timeout)...); err == nil {
 			return true, nil
 		}
-		// The server's first ping can overtake a slow handshake, which nats.go reports only as text.
-		overtaken := strings.Contains(err.Error(), "expected 'PONG', got 'PING'")
 		err = a.explain(ctx, id, err)
-		return !overtaken && !errors.Is(err, errNotYet) || time.Now().After(end), err
+		return !errors.Is(err, errNotYet) || time.Now().After(end), err
 	})
 	return nc, err
 }
