@@ -146,6 +146,7 @@ func TestOnlyNewSecretsMustDecode(t *testing.T) {
 	if kept, err := rules.HasWebhook(t.Context(), project, r.ID, r.Webhooks[0]); !kept {
 		t.Errorf("the stored secret has changed: %v", err)
 	}
+	r.ID = "" // with the ID of a stored alarm, the creation would count as a retry
 	if _, err := rules.CreateAlarm(t.Context(), project, r); !strings.Contains(fmt.Sprint(err), "base64") {
 		t.Errorf("a new alarm: got %v", err)
 	}
