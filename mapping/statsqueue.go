@@ -138,7 +138,7 @@ func mergeStreamStats(logs []StreamStats) map[string]*StreamStats {
 func (b *Broker) NotifyGroups(logs []StreamStats) []StreamStats {
 	here := make(map[tenancy.ProjectID]map[string]*coordinator.Coordinator)
 	for _, h := range b.Node.AllCoordinators() {
-		of := h.Q.Ref.Project
+		of := h.Queue.Ref.Project
 		if here[of] == nil {
 			here[of] = make(map[string]*coordinator.Coordinator)
 		}
@@ -168,7 +168,7 @@ func (b *Broker) NotifyGroups(logs []StreamStats) []StreamStats {
 
 // addProgress leaves l unchanged after a panic, so the sample uses the queue's journal.
 func (b *Broker) addProgress(l *StreamStats, h *coordinator.Coordinator, deadFirst uint64) {
-	_ = b.failedSamples.Do(b.log, "sampling", string(h.Q.Ref.Queue), func() error {
+	_ = b.failedSamples.Do(b.log, "sampling", string(h.Queue.Ref.Queue), func() error {
 		groups, retained := h.SummariesOf(coordinator.Retained{First: l.First, DeadFirst: deadFirst}), h.RetainedRange()
 		l.Coordinated, l.Groups, l.RetainedRange, l.Delays = true, groups, retained, h.HasDelayed()
 		return nil

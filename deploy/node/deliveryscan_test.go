@@ -42,7 +42,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	testkit.Eventually(t, func() (string, bool) {
 		b.Node.LetGoUnused(topic.Ref, 0)
 		for _, h := range b.Node.AllCoordinators() {
-			if h.Q.Ref == topic.Ref {
+			if h.Queue.Ref == topic.Ref {
 				return "the topic still has a coordinator", false
 			}
 		}

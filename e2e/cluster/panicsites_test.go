@@ -15,23 +15,23 @@ type panicSite struct {
 	damage     string // a half-applied change, which would lose messages if it were journaled
 }
 
-// skipAll settles all messages of the line v, and asks for a write.
-const skipAll = "v.Purged(1 << 30); v.g.h.recordChange(v); v.g.h.wakeWriter()"
+// skipAll settles all messages of the group state buf, and asks for a write.
+const skipAll = "buf.Purged(1 << 30); buf.group.coord.recordChange(buf); buf.group.coord.wakeWriter()"
 
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{
-	{"delivery", "mapping/coordinator/serving.go", "		out := g.grantBatch(v, p, deadline)\n", "g.ref.Project", skipAll},
-	{"acknowledgement", "mapping/coordinator/settle.go", "	g := h.group(w.Group)\n", "h.s.Store.ID", "v := h.group(w.Group).buffer(domain.Live); " + skipAll},
-	{"read", "mapping/coordinator/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
-	{"timer", "mapping/coordinator/writer.go", "			h.lazyTimer = nil\n", "h.s.Store.ID", "for _, v := range h.liveBuffers { " + skipAll + " }"},
-	{"writer", "mapping/coordinator/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.Store.ID", ""},
-	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = h.journal.TakeOver(", "h.s.Store.ID", ""},
-	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
-	{"push", "mapping/coordinator/pushrequest.go", "	result := h.s.n.Targets.Pushing.Pusher.Push(", "h.s.Store.ID", ""},
-	{"forwarding", "mapping/coordinator/forwarder.go", "	if err := f.target.Deliver(", "f.g.ref.Project", ""},
+	{"delivery", "mapping/coordinator/serving.go", "		out := g.grantBatch(buf, p, deadline)\n", "g.ref.Project", skipAll},
+	{"acknowledgement", "mapping/coordinator/settle.go", "	g := c.group(request.Group)\n", "c.store.ID", "buf := c.group(request.Group).buffer(domain.Live); " + skipAll},
+	{"read", "mapping/coordinator/read.go", "	buf.cache(got)\n	if buf.refillFrom != 0 {", "g.ref.Project", skipAll},
+	{"timer", "mapping/coordinator/writer.go", "			c.lazyTimer = nil\n", "c.store.ID", "for _, buf := range c.liveBuffers { " + skipAll + " }"},
+	{"writer", "mapping/coordinator/writer.go", "			err = c.journal.Write(more, lines, pageHeader)\n", "c.store.ID", ""},
+	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = c.journal.TakeOver(", "c.store.ID", ""},
+	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.buffer.filterRead(got.Messages)\n", "f.buffer.group.ref.Project", ""},
+	{"push", "mapping/coordinator/pushrequest.go", "	result := c.node.Targets.Pushing.Pusher.Push(", "c.store.ID", ""},
+	{"forwarding", "mapping/coordinator/forwarder.go", "	if err := f.target.Deliver(", "f.group.ref.Project", ""},
 	{"delay", "mapping/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
-	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
-	{"summary", "mapping/coordinator/contents.go", "	if !h.space.countsExpired && h.needsExpiryCount(", "h.s.Store.ID", ""},
+	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, buf, seq)\n", "g.ref.Project", ""},
+	{"summary", "mapping/coordinator/contents.go", "	if !c.space.countsExpired && c.needsExpiryCount(", "c.store.ID", ""},
 }
 
 var backgroundSites = []panicSite{
@@ -41,15 +41,15 @@ var backgroundSites = []panicSite{
 	{"webhook", "monitor/leader/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
 	{"job", "mapping/redrive.go", "			moved, err = r.step(ctx)\n", "r.s.store.ID", ""},
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
-	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "s.Store.ID", ""},
-	{"memory-scan", "mapping/coordinator/memory.go", "	s.Store.TrimCaches()\n", "s.Store.ID", ""},
+	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "m.Store.ID", ""},
+	{"memory-scan", "mapping/coordinator/memory.go", "	m.Store.TrimCaches()\n", "m.Store.ID", ""},
 	{"hibernation", "mapping/hibernate.go", "	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
 	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.store.ID", ""},
 	{"response", "deploy/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }
 
 // endFirst causes a takeover.
-var endFirst = panicSite{"end-first", "mapping/coordinator/poll.go", "	g := h.group(request.Group)\n", "h.s.Store.ID", ""}
+var endFirst = panicSite{"end-first", "mapping/coordinator/poll.go", "	g := c.group(request.Group)\n", "c.store.ID", ""}
 
 func panicFlags(t *testing.T) []string {
 	t.Helper()

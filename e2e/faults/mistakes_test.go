@@ -18,19 +18,19 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/store/atomicbatch.go", "	if err := t.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
-		overlay.Before("mapping/coordinator/serving.go", "		v.Tick(now.UnixMilli(), reasonExpired)\n",
-			`if planted.Unlucky("lease-overlap") { v.Tick(now.Add(time.Hour).UnixMilli(), reasonExpired) }`),
+		overlay.Before("mapping/coordinator/serving.go", "		buf.Tick(now.UnixMilli(), reasonExpired)\n",
+			`if planted.Unlucky("lease-overlap") { buf.Tick(now.Add(time.Hour).UnixMilli(), reasonExpired) }`),
 		// An acknowledgement is answered, and the node dies before it is committed.
-		overlay.Before("mapping/coordinator/settle.go", "	g := h.group(w.Group)\n",
-			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(w.All), Rejected: make([]rejection, len(w.All))}, nil); return }`),
+		overlay.Before("mapping/coordinator/settle.go", "	g := c.group(request.Group)\n",
+			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(request.All), Rejected: make([]rejection, len(request.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
-		overlay.Before("mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n",
+		overlay.Before("mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, buf, seq)\n",
 			`if planted.Unlucky("settle-first") { return groupstate.DeadLettered, nil }`),
 		// Deadline and use of a handle are not looked at.
 		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(coordinator.ClocksApart))",
 			`!planted.Now("handle-unchecked") &&`),
 		overlay.Before("mapping/coordinator/settle.go", "	if o.Until <= requested.UnixMilli() {\n",
-			`if planted.Now("handle-unchecked") { return v.Fate(batchNumber(o.Batch), o.Seq) == groupstate.Held, accepted }`),
+			`if planted.Now("handle-unchecked") { return buf.Fate(batchNumber(o.Batch), o.Seq) == groupstate.Held, accepted }`),
 		// All projects share the first one's account.
 		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, coordinator.ErrStopping\n",
 			`if planted.Now("tenant-shared") { for shared := range b.sessions { id = shared } }`),

@@ -3,7 +3,7 @@ package mutation
 func deadLetterFaults() []fault {
 	return []fault{{
 		name:  "a message gets one attempt too many",
-		patch: swap("mapping/groupstate/state.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
+		patch: swap("mapping/groupstate/state.go", "m.failures-m.exempt >= s.limit", "m.failures-m.exempt > s.limit"),
 		test:  "TestFailedMessageIsRedeliveredThenDeadLettered",
 		want:  "dead letters (-want +got)",
 	}, {
@@ -13,7 +13,7 @@ func deadLetterFaults() []fault {
 		want:  "the message was not dead-lettered",
 	}, {
 		name:  "the last timeout leaves no time for a late delete",
-		patch: swap("mapping/groupstate/grace.go", "l.limit == 0", "true"),
+		patch: swap("mapping/groupstate/grace.go", "s.limit == 0", "true"),
 		test:  "TestGracePeriodEndsByTime",
 		want:  "dying",
 	}, {
@@ -48,7 +48,7 @@ func deadLetterFaults() []fault {
 		want:  "the other group got",
 	}, {
 		name:  "redriven messages ignore the keys in flight",
-		patch: swap("mapping/groupstate/redriven.go", "l.peer == nil", "true"),
+		patch: swap("mapping/groupstate/redriven.go", "s.peer == nil", "true"),
 		test:  "TestARedrivenMessageBlocksOnlyItsKey",
 		want:  `received "a1", want ""`,
 	}, {

@@ -3,12 +3,12 @@ package mutation
 func deliveryFaults() []fault {
 	return []fault{{
 		name:  "a read skips its first message",
-		patch: insert("mapping/coordinator/read.go", "v.skipUnconfirmed(got, verdicts)", "if len(got) > 1 { got = got[1:] }"),
+		patch: insert("mapping/coordinator/read.go", "buf.skipUnconfirmed(got, verdicts)", "if len(got) > 1 { got = got[1:] }"),
 		test:  "TestSentMessagesAreConsumedAndSettled",
 		want:  "messages, want",
 	}, {
 		name: "a long poll waits for a full batch",
-		patch: insert("mapping/coordinator/serving.go", "if g.awaitsEarlyWrite(v, now)",
+		patch: insert("mapping/coordinator/serving.go", "if g.awaitsEarlyWrite(buf, now)",
 			"if len(seqs) < p.request.limit() && now.Before(p.until) { return false }"),
 		test: "TestLongPollReturnsOnFirstMessage",
 		want: "the poll returned only when its wait had ended",
@@ -40,7 +40,7 @@ func deliveryFaults() []fault {
 		flags: untilFailure,
 	}, {
 		name:  "an extension is confirmed but not applied",
-		patch: insert("mapping/coordinator/extend.go", "v.Extend(", "continue"),
+		patch: insert("mapping/coordinator/extend.go", "buf.Extend(", "continue"),
 		test:  "TestADeliveryIsExtended",
 		want:  "no longer in flight",
 	}, {

@@ -14,7 +14,7 @@ func failoverFaults() []fault {
 		want:  "after the seek and one acknowledgement",
 	}, {
 		name:  "deliveries precede the journal during a rebuild",
-		patch: swap("mapping/coordinator/writer.go", "h.s.n.writeThrough.Load() > 0", "false"),
+		patch: swap("mapping/coordinator/writer.go", "c.node.writeThrough.Load() > 0", "false"),
 		test:  "TestWriteThroughPreventsRedelivery",
 		want:  "was received while a client held",
 		flags: untilFailure,

@@ -3,7 +3,7 @@ package mutation
 func orderingFaults() []fault {
 	return []fault{{
 		name:  "a FIFO queue is scheduled like a standard queue",
-		patch: insert("mapping/groupstate/state.go", "l := &State{", "ordered = false"),
+		patch: insert("mapping/groupstate/state.go", "s := &State{", "ordered = false"),
 		test:  "TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes",
 		want:  "order (-want +got)",
 		flags: untilFailure,
@@ -19,12 +19,12 @@ func orderingFaults() []fault {
 		want:  "received 2 messages, want 3",
 	}, {
 		name:  "one key may use up the limit of tracked messages",
-		patch: insert("mapping/groupstate/backlog.go", "return l.backlogs.byKey[key] != nil", "return false"),
+		patch: insert("mapping/groupstate/backlog.go", "return s.backlogs.byKey[key] != nil", "return false"),
 		test:  "TestBlockedKeyWithLargeBacklogDoesNotBlockOtherKeys",
 		want:  "the line is full after",
 	}, {
 		name:  "shed messages are not read again",
-		patch: insert("mapping/groupstate/capacity.go", "l.read, l.window.scanned = ", "return"),
+		patch: insert("mapping/groupstate/capacity.go", "s.read, s.window.scanned = ", "return"),
 		test:  "TestGroupsShedTheirLookAheadAndDeliverEverything",
 		want:  "delivered:",
 	}, {
@@ -39,7 +39,7 @@ func orderingFaults() []fault {
 		want:  "retry through the other node",
 	}, {
 		name:  "a deleted group's consumer is left behind",
-		patch: insert("mapping/coordinator/feed.go", "s.Store.Spawn(func() { s.durableOf(ref).Delete", "return"),
+		patch: insert("mapping/coordinator/feed.go", "m.Store.Spawn(func() { m.durableOf(ref).Delete", "return"),
 		test:  "TestEachActiveGroupHasOneDurableConsumer",
 		want:  "the floors are",
 	}, {

@@ -3,7 +3,7 @@ package mutation
 func progressFaults() []fault {
 	return []fault{{
 		name:  "an SQS delete is confirmed but not applied",
-		patch: insert("mapping/coordinator/sqs.go", "v.Settle(id, u.Seq)", "return accepted"),
+		patch: insert("mapping/coordinator/sqs.go", "buf.Settle(id, u.Seq)", "return accepted"),
 		test:  "TestAPIModel",
 		want:  "VIOLATION of",
 		flags: "-model.seed=2 -model.patience=20s",
@@ -25,7 +25,7 @@ func progressFaults() []fault {
 		want:  "bytes are cached",
 	}, {
 		name:  "sequential reads skip the copies of unsettled messages",
-		patch: insert("mapping/coordinator/readcopies.go", "got, err := copyReader(h.readCopy).scan(", "e.Copies = nil"),
+		patch: insert("mapping/coordinator/readcopies.go", "got, err := copyReader(c.readCopy).scan(", "retained.Copies = nil"),
 		test:  "TestCopiedMessagesAreDeliveredAfterAFailover",
 		want:  "received [d]",
 	}, {

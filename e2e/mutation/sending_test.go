@@ -24,7 +24,7 @@ func sendingFaults() []fault {
 		want:  "the repeated request",
 	}, {
 		name:  "consumed messages are purged within the deduplication window",
-		patch: insert("mapping/coordinator/freespace.go", "if last >= max(info.State.FirstSeq, 1)", "last, tight = e.Removed, true"),
+		patch: insert("mapping/coordinator/freespace.go", "if last >= max(info.State.FirstSeq, 1)", "last, tight = retained.Removed, true"),
 		test:  "TestConsumedMessagesAreDeduplicatedAcrossRestarts",
 		want:  "its messages have been purged",
 	}, {

@@ -3,7 +3,7 @@ package mutation
 func sqsFaults() []fault {
 	return []fault{{
 		name:  "a change of visibility is confirmed but not applied",
-		patch: insert("mapping/coordinator/sqs.go", "v.Extend(id, u.Seq, until)", "return accepted"),
+		patch: insert("mapping/coordinator/sqs.go", "buf.Extend(id, u.Seq, until)", "return accepted"),
 		test:  "TestSQSVisibilityIsExact",
 		want:  "the message came back after",
 	}, {
@@ -13,7 +13,7 @@ func sqsFaults() []fault {
 		want:  "are next, want",
 	}, {
 		name:  "a released SQS message keeps its priority",
-		patch: swap("mapping/groupstate/schedule.go", "!l.perMessage", "true"),
+		patch: swap("mapping/groupstate/schedule.go", "!s.perMessage", "true"),
 		test:  "TestFIFOOrderMatchesAmazonSQS",
 		want:  `want:21}: received "12"`,
 	}, {

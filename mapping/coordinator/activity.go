@@ -22,23 +22,23 @@ type Activity struct {
 	FailingSince int64 `json:"fs,omitempty"`
 }
 
-// activity ignores live messages before sequence first. The caller holds h.mu.
+// activity ignores live messages before sequence first. The caller holds Coordinator.mu.
 func (g *servedGroup) activity(first uint64) (a Activity) {
 	now := time.Now().UnixMilli()
 	a.Throttled = g.throttle()
 	if g.forwarder != nil {
 		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
 	}
-	if v := g.buffers[domain.Redriven]; v != nil {
-		v.AddActivity(&a.Activity, now, 0)
-		a.Known, _ = v.KnownFrom(0)
+	if buf := g.buffers[domain.Redriven]; buf != nil {
+		buf.AddActivity(&a.Activity, now, 0)
+		a.Known, _ = buf.KnownFrom(0)
 	}
-	if v := g.buffers[domain.Live]; v != nil {
-		v.AddActivity(&a.Activity, now, first)
-		known, _ := v.KnownFrom(first)
-		a.Known, a.Read = a.Known+known, v.ReadFrom()-1
-		k := &g.h.lastKey
-		a.NoNewKeys = v.HasKey(k.Key) && len(k.Ranges) > 0 && k.firstUnknown(v.ReadFrom()) > k.last() || v.Ordered() && !v.Keyed() && k.Key == 0
+	if buf := g.buffers[domain.Live]; buf != nil {
+		buf.AddActivity(&a.Activity, now, first)
+		known, _ := buf.KnownFrom(first)
+		a.Known, a.Read = a.Known+known, buf.ReadFrom()-1
+		k := &g.coord.lastKey
+		a.NoNewKeys = buf.HasKey(k.Key) && len(k.Ranges) > 0 && k.firstUnknown(buf.ReadFrom()) > k.last() || buf.Ordered() && !buf.Keyed() && k.Key == 0
 	}
 	return a
 }
@@ -62,21 +62,21 @@ type BlockedKey struct {
 	Kind domain.Kind `json:"kind"`
 }
 
-func (h *Coordinator) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
-	h.stopIfFenced()
-	g := h.group(r.Group)
+func (c *Coordinator) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
+	c.stopIfFenced()
+	g := c.group(r.Group)
 	var out Blocked
 	for kind, first := range map[domain.Kind]uint64{domain.Live: r.First, domain.Redriven: 0} {
-		v := g.buffers[kind]
-		if v == nil {
+		buf := g.buffers[kind]
+		if buf == nil {
 			continue
 		}
-		if f := v.LastFailure(); f.At > out.LastFailure.At {
+		if f := buf.LastFailure(); f.At > out.LastFailure.At {
 			out.LastFailure = f
 		}
-		for k := range v.BlockedKeys(time.Now().UnixMilli(), first) {
-			if kind == domain.Live && k.Key == h.lastKey.Key {
-				k.Behind += h.lastKey.Ranges.Count(max(v.LastKnown(), k.Seq) + 1)
+		for k := range buf.BlockedKeys(time.Now().UnixMilli(), first) {
+			if kind == domain.Live && k.Key == c.lastKey.Key {
+				k.Behind += c.lastKey.Ranges.Count(max(buf.LastKnown(), k.Seq) + 1)
 			}
 			out.add(BlockedKey{k, kind})
 		}

@@ -13,7 +13,7 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.takeOver(t)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	queue, group := schema.QueueToken(a.q.Ref.Queue), schema.GroupToken(a.group)
 	kinds := [...]domain.Kind{domain.Live, domain.Dead, domain.Redriven}
 	sent := func() { a.NotifySent(a.q.Ref.Queue) }
@@ -28,18 +28,18 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 		"one of another group":           {0, func() { a.WakeGroup(queue, queue, domain.Dead) }, [...]bool{false, false, false}},
 		"a message long after the reads": {recheck, sent, [...]bool{true, true, true}},
 	} {
-		h.mu.Lock()
+		c.mu.Lock()
 		for _, kind := range kinds {
-			h.group(a.group).buffer(kind).endSeen = time.Now().Add(-row.readAgo)
+			c.group(a.group).buffer(kind).endSeen = time.Now().Add(-row.readAgo)
 		}
-		h.mu.Unlock()
+		c.mu.Unlock()
 		row.notify()
-		h.mu.Lock()
+		c.mu.Lock()
 		for i, kind := range kinds {
-			if got := h.group(a.group).buffer(kind).endSeen.IsZero(); got != row.want[i] {
+			if got := c.group(a.group).buffer(kind).endSeen.IsZero(); got != row.want[i] {
 				t.Errorf("%s: line %v is read again: %t", name, kind, got)
 			}
 		}
-		h.mu.Unlock()
+		c.mu.Unlock()
 	}
 }

@@ -47,8 +47,8 @@ func (n *Node) Balance() {
 			n.peers.AnnounceLoad(peer.Load{Node: n.Name(), Queues: len(all)})
 		}
 		n.rebalance(all, n.excessCoordinators(len(all)))
-		for _, h := range all {
-			h.stopIfIdle(idleTimeout)
+		for _, c := range all {
+			c.stopIfIdle(idleTimeout)
 		}
 	}
 }
@@ -61,10 +61,10 @@ func (n *Node) rebalance(all []*Coordinator, excess int) (started int) {
 	n.mu.Unlock()
 	handedOver := make(map[domain.QueueRef]bool)
 	for _, i := range rand.Perm(len(all)) {
-		if h := all[i]; before[h.Q.Ref] {
-			handedOver[h.Q.Ref] = true
-		} else if started < excess && h.handOverIf((*Coordinator).yieldToRemotePoll) {
-			handedOver[h.Q.Ref] = true
+		if c := all[i]; before[c.Queue.Ref] {
+			handedOver[c.Queue.Ref] = true
+		} else if started < excess && c.handOverIf((*Coordinator).yieldToRemotePoll) {
+			handedOver[c.Queue.Ref] = true
 			started++
 		}
 	}
@@ -74,23 +74,23 @@ func (n *Node) rebalance(all []*Coordinator, excess int) (started int) {
 	return started
 }
 
-// yieldToRemotePoll reports whether another node's client polls, and then gives that node precedence. The caller holds h.mu.
-func (h *Coordinator) yieldToRemotePoll() bool {
-	for _, g := range h.groups {
+// yieldToRemotePoll reports whether another node's client polls, and then gives that node precedence. The caller holds Coordinator.mu.
+func (c *Coordinator) yieldToRemotePoll() bool {
+	for _, g := range c.groups {
 		for _, polls := range g.polls {
-			h.yields = h.yields || slices.ContainsFunc(polls, func(p *poll) bool { return p.request.sender != nil })
+			c.yields = c.yields || slices.ContainsFunc(polls, func(p *poll) bool { return p.request.sender != nil })
 		}
 	}
-	return h.yields
+	return c.yields
 }
 
 func (n *Node) AllCoordinators() (all []*Coordinator) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, s := range n.projects {
-		s.mu.Lock()
-		all = slices.AppendSeq(all, maps.Values(s.all))
-		s.mu.Unlock()
+	for _, m := range n.projects {
+		m.mu.Lock()
+		all = slices.AppendSeq(all, maps.Values(m.all))
+		m.mu.Unlock()
 	}
 	return all
 }
@@ -113,9 +113,9 @@ func (n *Node) excessCoordinators(own int) int {
 	return max((own-least)/8, 1)
 }
 
-// hasPolls reports whether a client is waiting for messages. The caller holds h.mu.
-func (h *Coordinator) hasPolls() bool {
-	for _, g := range h.groups {
+// hasPolls reports whether a client is waiting for messages. The caller holds Coordinator.mu.
+func (c *Coordinator) hasPolls() bool {
+	for _, g := range c.groups {
 		if g.hasPolls() {
 			return true
 		}
@@ -124,8 +124,8 @@ func (h *Coordinator) hasPolls() bool {
 }
 
 // stopIfIdle stops a coordinator that has been idle for the given time, unless it has waiting polls or pending work.
-func (h *Coordinator) stopIfIdle(unused time.Duration) {
-	h.handOverIf(func(h *Coordinator) bool {
-		return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.hasPendingWorkLocked()
+func (c *Coordinator) stopIfIdle(unused time.Duration) {
+	c.handOverIf(func(c *Coordinator) bool {
+		return time.Since(c.lastUsed) > unused && !c.hasPolls() && !c.hasPendingWorkLocked()
 	})
 }

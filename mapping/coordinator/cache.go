@@ -37,8 +37,8 @@ func (b body) size() int { return len(b.Payload) + bodyOverhead }
 
 // budget is how many bytes the group may cache now.
 func (g *servedGroup) budget() int {
-	free := nodeBudget - int(g.h.s.n.cached.Load()) + g.cached
-	ofProject := g.h.s.Store.Memory.Free(tenancy.MemoryReadAhead) + int64(g.cached)
+	free := nodeBudget - int(g.coord.node.cached.Load()) + g.cached
+	ofProject := g.coord.store.Memory.Free(tenancy.MemoryReadAhead) + int64(g.cached)
 	return max(min(int(min(groupBudget, ofProject/projectShare)), free/freeShare), 0)
 }
 
@@ -47,43 +47,43 @@ func (g *servedGroup) hasCapacity() bool { return g.cached < g.budget()/4*3 }
 
 func (g *servedGroup) addCached(bytes int) {
 	g.cached += bytes
-	g.h.s.n.cached.Add(int64(bytes))
-	g.h.s.Store.Memory.Add(tenancy.MemoryReadAhead, int64(bytes))
+	g.coord.node.cached.Add(int64(bytes))
+	g.coord.store.Memory.Add(tenancy.MemoryReadAhead, int64(bytes))
 }
 
 // keepBody caches a message until it is delivered or evicted.
-func (v *readBuffer) keepBody(b body) {
-	if v.g.memory.ended {
+func (buf *readBuffer) keepBody(b body) {
+	if buf.group.memory.ended {
 		return
 	}
-	v.dropBody(b.Seq)
-	v.bodies[b.Seq] = b
-	v.g.addCached(b.size())
-	if v.g.sweeper == nil {
-		v.g.sweeper = v.g.h.afterFunc(sweepEvery, v.g.sweep)
+	buf.dropBody(b.Seq)
+	buf.bodies[b.Seq] = b
+	buf.group.addCached(b.size())
+	if buf.group.sweeper == nil {
+		buf.group.sweeper = buf.group.coord.afterFunc(sweepEvery, buf.group.sweep)
 	}
 }
 
-func (v *readBuffer) dropBody(seq uint64) {
-	if b, ok := v.bodies[seq]; ok {
-		v.g.addCached(-b.size())
-		delete(v.bodies, seq)
+func (buf *readBuffer) dropBody(seq uint64) {
+	if b, ok := buf.bodies[seq]; ok {
+		buf.group.addCached(-b.size())
+		delete(buf.bodies, seq)
 	}
 }
 
-func (v *readBuffer) dropBodies() {
-	for seq := range v.bodies {
-		v.dropBody(seq)
+func (buf *readBuffer) dropBodies() {
+	for seq := range buf.bodies {
+		buf.dropBody(seq)
 	}
-	v.refillFrom = 0
-	v.bodies = make(map[uint64]body) // an emptied map keeps its memory
+	buf.refillFrom = 0
+	buf.bodies = make(map[uint64]body) // an emptied map keeps its memory
 }
 
 // dropSettledBodies drops messages that were settled, purged or expired while they were cached.
-func (v *readBuffer) dropSettledBodies() {
-	for seq := range v.bodies {
-		if !v.Waits(seq) {
-			v.dropBody(seq)
+func (buf *readBuffer) dropSettledBodies() {
+	for seq := range buf.bodies {
+		if !buf.Waits(seq) {
+			buf.dropBody(seq)
 		}
 	}
 }
@@ -95,16 +95,16 @@ func (g *servedGroup) evict() {
 		return
 	}
 	largestFirst := slices.SortedFunc(maps.Values(g.buffers), func(a, b *readBuffer) int { return len(b.bodies) - len(a.bodies) })
-	for _, v := range largestFirst {
-		v.dropSettledBodies()
-		awaited := len(g.polls[v.pollKind()]) > 0
-		for _, seq := range slices.Backward(slices.Sorted(maps.Keys(v.bodies))) {
+	for _, buf := range largestFirst {
+		buf.dropSettledBodies()
+		awaited := len(g.polls[buf.pollKind()]) > 0
+		for _, seq := range slices.Backward(slices.Sorted(maps.Keys(buf.bodies))) {
 			if g.cached <= budget/8*7 {
 				return
 			}
-			if !awaited || !slices.Contains(v.next, seq) {
-				v.recordEvicted(seq)
-				v.dropBody(seq)
+			if !awaited || !slices.Contains(buf.next, seq) {
+				buf.recordEvicted(seq)
+				buf.dropBody(seq)
 			}
 		}
 	}
@@ -112,51 +112,51 @@ func (g *servedGroup) evict() {
 
 // sweep returns the memory of idle group states to the node. It runs periodically while anything is cached.
 func (g *servedGroup) sweep() {
-	for _, v := range g.buffers {
-		if v.delivered || v.reading {
-			v.dropSettledBodies()
+	for _, buf := range g.buffers {
+		if buf.delivered || buf.reading {
+			buf.dropSettledBodies()
 		} else {
-			v.dropBodies()
+			buf.dropBodies()
 		}
-		v.delivered = false
+		buf.delivered = false
 	}
 	if g.sweeper = nil; g.cached > 0 {
-		g.sweeper = g.h.afterFunc(sweepEvery, g.sweep)
+		g.sweeper = g.coord.afterFunc(sweepEvery, g.sweep)
 	}
 }
 
 // On a standard queue the scan for other group keys runs far ahead of the cache. A second position follows the consumers and
 // reads the same messages again in bulk, which costs much less than reading each by its sequence.
 
-func (v *readBuffer) recordEvicted(seq uint64) {
-	if v.isRoundRobin() && (v.refillFrom == 0 || seq < v.refillFrom) {
-		v.refillFrom = seq
+func (buf *readBuffer) recordEvicted(seq uint64) {
+	if buf.isRoundRobin() && (buf.refillFrom == 0 || seq < buf.refillFrom) {
+		buf.refillFrom = seq
 	}
 }
 
 // startRefill requests one read if evicted messages fit into the cache again.
-func (g *servedGroup) startRefill(v *readBuffer) {
-	if v.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, v.meanSize) < g.budget() {
-		v.wantsRefill = true
-		g.startReading(v)
+func (g *servedGroup) startRefill(buf *readBuffer) {
+	if buf.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, buf.meanSize) < g.budget() {
+		buf.wantsRefill = true
+		g.startReading(buf)
 	}
 }
 
-// refill caches the next evicted messages, without h.mu during the read. Any that the replica lacks are read by sequence when due.
-func (g *servedGroup) refill(v *readBuffer) error {
-	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
+// refill caches the next evicted messages, without Coordinator.mu during the read. Any that the replica lacks are read by sequence when due.
+func (g *servedGroup) refill(buf *readBuffer) error {
+	position, from := buf.refillFrom, max(buf.refillFrom, buf.Floor()+1)
 	var got []jsclient.Message
-	err := g.h.withoutLock(func(ctx context.Context) (err error) {
-		got, err = g.h.s.Store.Account.Scan(ctx, v.stream, v.filter, from, readAhead, domain.MaxMessageSize)
+	err := g.coord.withoutLock(func(ctx context.Context) (err error) {
+		got, err = g.coord.store.Account.Scan(ctx, buf.stream, buf.filter, from, readAhead, domain.MaxMessageSize)
 		return err
 	})
-	if v.wantsRefill = false; err != nil || position == 0 || position != v.refillFrom {
+	if buf.wantsRefill = false; err != nil || position == 0 || position != buf.refillFrom {
 		return err
 	}
-	v.countDirect(len(got))
-	v.cache(got)
-	if v.refillFrom = 0; len(got) > 0 && got[len(got)-1].Seq+1 < v.ReadFrom() {
-		v.refillFrom = got[len(got)-1].Seq + 1
+	buf.countDirect(len(got))
+	buf.cache(got)
+	if buf.refillFrom = 0; len(got) > 0 && got[len(got)-1].Seq+1 < buf.ReadFrom() {
+		buf.refillFrom = got[len(got)-1].Seq + 1
 	}
 	return nil
 }

@@ -39,37 +39,37 @@ func firstResponse[A any]() (<-chan response[A], func(A, error)) {
 
 // Call sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
 // or a lost response, so a request may be applied by two coordinators.
-func Call[Q, A any](ctx context.Context, s *Manager, q *store.Queue, m method[Q, A], request Q) (result A, err error) {
+func Call[Q, A any](ctx context.Context, m *Manager, q *store.Queue, op method[Q, A], request Q) (result A, err error) {
 	timeout := jsclient.FailoverTimeout
-	if m.poll != nil {
-		timeout += m.poll.wait(request)
+	if op.poll != nil {
+		timeout += op.poll.wait(request)
 	}
 	original, started, id, mayBeApplied := request, time.Now(), rand.Text(), false
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoCoordinator)
 	defer cancel()
 	// The pauses grow slowly, because a successor usually serves within half a second.
 	for backoff := tick.NewSlowBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		var h *Coordinator
+		var c *Coordinator
 		var node string
-		h, node, err = s.locate(ctx, q)
+		c, node, err = m.locate(ctx, q)
 		located := err == nil
 		switch {
 		case !located:
-		case h != nil:
-			r, responded := callLocal(ctx, h, m, request)
+		case c != nil:
+			r, responded := callLocal(ctx, c, op, request)
 			if !responded {
 				return result, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 			}
 			result, err = r.value, r.err
 		default:
-			result, err = callNode(ctx, s, q, node, m, request, id)
+			result, err = callNode(ctx, m, q, node, op, request, id)
 		}
 		switch {
 		case err == nil:
 			return result, nil
-		case errors.Is(err, tenancy.ErrFrozen), s.Store.Base.Err() != nil && s.frozen():
+		case errors.Is(err, tenancy.ErrFrozen), m.Store.Base.Err() != nil && m.frozen():
 			return result, ErrFrozen
-		case s.Store.Base.Err() != nil:
+		case m.Store.Base.Err() != nil:
 			return result, ErrStopping
 		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked), errors.Is(err, idle.ErrHibernated):
 			return result, err
@@ -77,8 +77,8 @@ func Call[Q, A any](ctx context.Context, s *Manager, q *store.Queue, m method[Q,
 			return result, readError(err)
 		}
 		mayBeApplied = mayBeApplied || located && !errors.Is(err, peer.ErrNotApplied)
-		if m.retry != nil {
-			request = m.retry(original, time.Since(started), mayBeApplied)
+		if op.retry != nil {
+			request = op.retry(original, time.Since(started), mayBeApplied)
 		}
 		if !backoff.Wait(ctx) {
 			return result, errcode.Wrap(errcode.Unavailable, err)
@@ -95,9 +95,9 @@ func isRetryable(err error, located bool) bool {
 }
 
 // callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
-func callLocal[Q, A any](ctx context.Context, h *Coordinator, m method[Q, A], request Q) (r response[A], responded bool) {
+func callLocal[Q, A any](ctx context.Context, c *Coordinator, op method[Q, A], request Q) (r response[A], responded bool) {
 	responses, respond := firstResponse[A]()
-	if !h.try(func() { m.handle(h, request, respond) }) {
+	if !c.try(func() { op.handle(c, request, respond) }) {
 		return response[A]{err: errPanicked}, true
 	}
 	for {
@@ -106,7 +106,7 @@ func callLocal[Q, A any](ctx context.Context, h *Coordinator, m method[Q, A], re
 			if !errors.Is(r.err, peer.ErrStillWaiting) {
 				return r, true
 			}
-		case <-h.failure:
+		case <-c.failure:
 			if len(responses) == 0 {
 				return response[A]{err: errFailed}, true
 			}
@@ -117,20 +117,20 @@ func callLocal[Q, A any](ctx context.Context, h *Coordinator, m method[Q, A], re
 }
 
 // callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
-func callNode[Q, A any](ctx context.Context, s *Manager, q *store.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
-	r := peer.Request{Queue: q.Ref, Method: m.name, Body: jsclient.JSON(request)}
-	if m.once {
+func callNode[Q, A any](ctx context.Context, m *Manager, q *store.Queue, node string, op method[Q, A], request Q, id string) (result A, err error) {
+	r := peer.Request{Queue: q.Ref, Method: op.name, Body: jsclient.JSON(request)}
+	if op.once {
 		r.ID = id
 	}
-	if m.poll != nil {
-		r.StatusCheck = func() []byte { return jsclient.JSON(m.poll.statusCheck(request)) }
+	if op.poll != nil {
+		r.StatusCheck = func() []byte { return jsclient.JSON(op.poll.statusCheck(request)) }
 	}
-	body, stale, err := s.n.peers.Call(ctx, node, r)
+	body, stale, err := m.node.peers.Call(ctx, node, r)
 	if stale {
-		s.lookupOf(q.Ref.Queue).node.CompareAndSwap(node, "")
+		m.lookupOf(q.Ref.Queue).node.CompareAndSwap(node, "")
 	}
 	if err == nil {
-		err = m.decode(body, &result)
+		err = op.decode(body, &result)
 	}
 	return result, err
 }
@@ -172,38 +172,38 @@ func (n *Node) isPeer(name string) bool { return n.peers != nil && name != "" &&
 func (n *Node) dispatch(in peer.Incoming) {
 	project, queue := in.Queue.Project, in.Queue.Queue
 	changing := n.isOpening(project, queue) // checked first, because the coordinator may finish opening meanwhile
-	h := n.coordinatorOf(project, queue)
-	changing = changing || h == nil && n.isHandingOver(project, queue) // in both cases, the other node must not take over
+	c := n.coordinatorOf(project, queue)
+	changing = changing || c == nil && n.isHandingOver(project, queue) // in both cases, the other node must not take over
 	switch m := remoteMethods[in.Method]; {
-	case in.Method == "" && (h != nil || changing):
+	case in.Method == "" && (c != nil || changing):
 		in.Respond(nil)
-	case h == nil && changing:
+	case c == nil && changing:
 		in.Reject(peer.ErrStarting)
-	case h == nil || m == nil:
+	case c == nil || m == nil:
 		in.Reject(peer.ErrNotApplied)
 	default:
-		if !h.try(func() { m.serveRemote(h, in) }) {
+		if !c.try(func() { m.serveRemote(c, in) }) {
 			in.Reject(errPanicked)
 		}
 	}
 }
 
-func (m method[Q, A]) serveRemote(h *Coordinator, in peer.Incoming) {
+func (op method[Q, A]) serveRemote(c *Coordinator, in peer.Incoming) {
 	var request Q
 	if err := json.Unmarshal(in.Body, &request); err != nil {
 		in.Reject(err)
 		return
 	}
-	if m.poll != nil {
+	if op.poll != nil {
 		if sender, known := in.Sender(); known {
-			m.poll.setSender(&request, h.s.n.peers.WhileAlive(sender))
+			op.poll.setSender(&request, c.node.peers.WhileAlive(sender))
 		}
 	}
-	m.handle(h, request, func(a A, err error) {
+	op.handle(c, request, func(a A, err error) {
 		if err != nil {
 			in.Reject(err)
 			return
 		}
-		in.Respond(m.encode(a))
+		in.Respond(op.encode(a))
 	})
 }

@@ -16,7 +16,7 @@ func TestNodeWithAWrongClockCoordinatesNothing(t *testing.T) {
 	if a.CoordinatorOf(a.q.Ref.Queue) == nil {
 		t.Fatal("the first node to get a request is not the coordinator")
 	}
-	a.n.SetClockWrong(true)
+	a.node.SetClockWrong(true)
 	err := testkit.Poll(ctx, func() error {
 		if a.CoordinatorOf(a.q.Ref.Queue) != nil {
 			return errors.New("the node still coordinates the queue")

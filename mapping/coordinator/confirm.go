@@ -21,7 +21,7 @@ const confirmEvery = 250 * time.Millisecond
 
 // deliveryConfirmer holds the batches that were recently delivered through this node, until it has confirmed them.
 type deliveryConfirmer struct {
-	s *Manager
+	manager *Manager
 
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -30,129 +30,129 @@ type deliveryConfirmer struct {
 }
 
 type pendingConfirmation struct {
-	q  *store.Queue
-	b  Batch
-	at time.Time
+	queue *store.Queue
+	batch Batch
+	at    time.Time
 }
 
 // ConfirmDeliveryLater confirms to the coordinator within about a second, unless cancelled, that a batch has reached its client.
-func (s *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
-	r, after := &s.confirmer, min(confirmAfter, ackWait/4)
+func (m *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
+	c, after := &m.confirmer, min(confirmAfter, ackWait/4)
 	id := string(b.Batch)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.all == nil {
-		r.all = make(map[string]pendingConfirmation)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.all == nil {
+		c.all = make(map[string]pendingConfirmation)
 	}
-	r.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
-	if !r.running {
-		r.running = true
-		r.s.Store.Spawn(panics.Retrying(r.s.Store.Base, r.s.Store.Log, "delivery confirmation", r.confirmLoop))
+	c.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
+	if !c.running {
+		c.running = true
+		c.manager.Store.Spawn(panics.Retrying(c.manager.Store.Base, c.manager.Store.Log, "delivery confirmation", c.confirmLoop))
 	}
 	return func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		delete(r.all, id)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.all, id)
 	}
 }
 
 // take returns and removes all batches of a queue.
-func (r *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, one := range r.all {
-		if one.q == q {
-			all = append(all, one.b)
-			delete(r.all, id)
+func (c *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, one := range c.all {
+		if one.queue == q {
+			all = append(all, one.batch)
+			delete(c.all, id)
 		}
 	}
 	return all
 }
 
 // confirmAll immediately confirms all batches whose coordinators are on other nodes, because this node is stopping.
-func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
-	defer panics.Recover(r.s.Store.Log, "delivery confirmation", nil)
-	r.mu.Lock()
+func (c *deliveryConfirmer) confirmAll(ctx context.Context) {
+	defer panics.Recover(c.manager.Store.Log, "delivery confirmation", nil)
+	c.mu.Lock()
 	queues := make(map[*store.Queue]bool)
-	for _, one := range r.all {
-		queues[one.q] = true
+	for _, one := range c.all {
+		queues[one.queue] = true
 	}
-	r.mu.Unlock()
+	c.mu.Unlock()
 	for q := range queues {
-		node := r.s.lookupOf(q.Ref.Queue).cachedNode()
+		node := c.manager.lookupOf(q.Ref.Queue).cachedNode()
 		if node == "" {
 			continue // a local coordinator takes them when it ends
 		}
-		_, _ = callNode(ctx, r.s, q, node, methodConfirmDelivery, r.take(q), "") // after an error, their timeouts count no failure
+		_, _ = callNode(ctx, c.manager, q, node, methodConfirmDelivery, c.take(q), "") // after an error, their timeouts count no failure
 	}
 }
 
 // confirmLoop confirms batches as they become due, until none are left.
-func (r *deliveryConfirmer) confirmLoop() {
-	for tick.Sleep(r.s.Store.Base, confirmEvery) {
+func (c *deliveryConfirmer) confirmLoop() {
+	for tick.Sleep(c.manager.Store.Base, confirmEvery) {
 		now := time.Now()
 		due := make(map[domain.QueueID][]Batch)
 		queues := make(map[domain.QueueID]*store.Queue)
-		r.mu.Lock()
-		if len(r.all) == 0 {
-			r.running = false
-			r.mu.Unlock()
+		c.mu.Lock()
+		if len(c.all) == 0 {
+			c.running = false
+			c.mu.Unlock()
 			return
 		}
-		for _, one := range r.all {
+		for _, one := range c.all {
 			if now.Before(one.at) {
 				continue
 			}
-			due[one.q.Ref.Queue] = append(due[one.q.Ref.Queue], one.b)
-			queues[one.q.Ref.Queue] = one.q
+			due[one.queue.Ref.Queue] = append(due[one.queue.Ref.Queue], one.batch)
+			queues[one.queue.Ref.Queue] = one.queue
 		}
-		r.mu.Unlock()
+		c.mu.Unlock()
 		var requests panics.Group
 		for id, all := range due {
-			requests.Go(func() error { r.confirm(queues[id], all); return nil })
+			requests.Go(func() error { c.confirm(queues[id], all); return nil })
 		}
 		_ = requests.Wait() // confirm logs its errors
 	}
 }
 
 // confirm reports batches to their queue's coordinator, and removes them.
-func (r *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
-	_, err := Call(r.s.Store.Base, r.s, q, methodConfirmDelivery, all)
-	if r.s.Store.Base.Err() != nil {
+func (c *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
+	_, err := Call(c.manager.Store.Base, c.manager, q, methodConfirmDelivery, all)
+	if c.manager.Store.Base.Err() != nil {
 		return // confirmAll or the local coordinator takes them
 	}
 	if err != nil && !store.Has(err, errcode.QueueNotFound) {
-		r.s.Store.LimitedLog.Warn(r.s.Store.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
+		c.manager.Store.LimitedLog.Warn(c.manager.Store.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, b := range all {
-		delete(r.all, string(b.Batch))
+		delete(c.all, string(b.Batch))
 	}
 }
 
 // confirmDelivery records that batches have reached their clients.
-func (h *Coordinator) confirmDelivery(all []Batch, respond func(struct{}, error)) {
+func (c *Coordinator) confirmDelivery(all []Batch, respond func(struct{}, error)) {
 	changed := false
 	for _, b := range all {
-		changed = h.confirmBatchDelivery(b) || changed
+		changed = c.confirmBatchDelivery(b) || changed
 	}
 	// The sender does not repeat an accepted confirmation, so one that counts towards a dead letter must survive a failover.
-	if h.writesThrough() || changed && h.Q.MaxConsume() > 0 {
-		h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+	if c.writesThrough() || changed && c.Queue.MaxConsume() > 0 {
+		c.whenJournaled(func(err error) { respond(struct{}{}, err) })
 		return
 	}
 	respond(struct{}{}, nil)
 }
 
-// confirmBatchDelivery is confirmDelivery for one batch. The caller holds h.mu.
-func (h *Coordinator) confirmBatchDelivery(b Batch) (changed bool) {
-	g := h.group(b.Group)
-	for _, v := range g.buffers {
-		if v.DeliveryConfirmed(batchNumber(b.Batch), reasonExpired) {
+// confirmBatchDelivery is confirmDelivery for one batch. The caller holds Coordinator.mu.
+func (c *Coordinator) confirmBatchDelivery(b Batch) (changed bool) {
+	g := c.group(b.Group)
+	for _, buf := range g.buffers {
+		if buf.DeliveryConfirmed(batchNumber(b.Batch), reasonExpired) {
 			changed = true
-			h.recordChange(v)
-			g.startDeadLettering(v)
+			c.recordChange(buf)
+			g.startDeadLettering(buf)
 		}
 	}
 	return changed

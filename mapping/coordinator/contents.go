@@ -29,48 +29,48 @@ type retainedResponse struct {
 	Settled groupstate.SeqRanges `json:"settled,omitempty"`
 }
 
-func (h *Coordinator) getRetained(r retainedRequest, respond func(retainedResponse, error)) {
+func (c *Coordinator) getRetained(r retainedRequest, respond func(retainedResponse, error)) {
 	if r.PurgedTo > 0 {
-		h.recordPurged(r.PurgedTo)
-		h.mustWrite = true // a replaced coordinator must not confirm the purge
+		c.recordPurged(r.PurgedTo)
+		c.mustWrite = true // a replaced coordinator must not confirm the purge
 	}
 	if r.Reread {
-		h.spawn(func() {
-			_, _ = h.s.Store.FreshRecord(h.base, h.Q) // after a failure, the next write starts the removal
-			h.startRemoving()
+		c.spawn(func() {
+			_, _ = c.store.FreshRecord(c.base, c.Queue) // after a failure, the next write starts the removal
+			c.startRemoving()
 		})
 	}
-	if r.PurgeDead && !h.space.purgesDead {
-		h.space.purgesDead = true
-		h.spawn(h.startRemoving)
+	if r.PurgeDead && !c.space.purgesDead {
+		c.space.purgesDead = true
+		c.spawn(c.startRemoving)
 	}
-	h.stopIfFenced()
-	response := retainedResponse{RetainedRange: h.space.retained}
+	c.stopIfFenced()
+	response := retainedResponse{RetainedRange: c.space.retained}
 	if r.WantSettled {
-		response.Settled = h.settledByAllGroups()
+		response.Settled = c.settledByAllGroups()
 	}
-	h.whenJournaled(func(err error) { respond(response, err) })
+	c.whenJournaled(func(err error) { respond(response, err) })
 }
 
 // settledByAllGroups returns the messages that every group of the queue has settled. If the queue's record is not cached, it returns none
-// and reads the record for the next call. The caller holds h.mu.
-func (h *Coordinator) settledByAllGroups() groupstate.SeqRanges {
-	record := h.Q.CachedRecord()
+// and reads the record for the next call. The caller holds Coordinator.mu.
+func (c *Coordinator) settledByAllGroups() groupstate.SeqRanges {
+	record := c.Queue.CachedRecord()
 	if record == nil {
-		h.spawn(func() { _, _ = h.s.Store.FreshRecord(h.base, h.Q) }) // after a failure, the next call tries again
+		c.spawn(func() { _, _ = c.store.FreshRecord(c.base, c.Queue) }) // after a failure, the next call tries again
 	}
-	if record == nil || !h.allStarted(record) {
+	if record == nil || !c.allStarted(record) {
 		return nil
 	}
-	return h.settledByAllLocked()
+	return c.settledByAllLocked()
 }
 
 // RetainedRangeOf reads a queue's retained range from its journal, without the list of copies. It starts no coordinator.
-func (s *Manager) RetainedRangeOf(ctx context.Context, q domain.Queue, r *schema.Record) (RetainedRange, error) {
+func (m *Manager) RetainedRangeOf(ctx context.Context, q domain.Queue, r *schema.Record) (RetainedRange, error) {
 	if !mayHaveRetained(q, r) || r.Stream.Hibernated() {
 		return RetainedRange{}, nil
 	}
-	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+	last, _, err := m.lastPage(ctx, q.Ref.Queue)
 	if store.Unreadable(err) {
 		return RetainedRange{}, nil // the queue can still be listed and deleted
 	}
@@ -78,15 +78,15 @@ func (s *Manager) RetainedRangeOf(ctx context.Context, q domain.Queue, r *schema
 }
 
 // VisibleState converts the state of a queue's stream to that of the queue.
-func (s *Manager) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
-	e, err := s.retainedRangeOf(ctx, q)
-	return e.Visible(state), err
+func (m *Manager) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
+	retained, err := m.retainedRangeOf(ctx, q)
+	return retained.Visible(state), err
 }
 
-func (s *Manager) retainedRangeOf(ctx context.Context, q *store.Queue) (RetainedRange, error) {
-	r, err := s.Store.RecordOf(ctx, q)
+func (m *Manager) retainedRangeOf(ctx context.Context, q *store.Queue) (RetainedRange, error) {
+	r, err := m.Store.RecordOf(ctx, q)
 	if err == nil && r.Stream.Hibernated() && mayHaveRetained(q.Queue, r) { // it may have resumed since the record was cached
-		r, err = s.Store.FreshRecord(ctx, q)
+		r, err = m.Store.FreshRecord(ctx, q)
 	}
 	if store.Unreadable(err) {
 		return RetainedRange{}, nil
@@ -94,14 +94,14 @@ func (s *Manager) retainedRangeOf(ctx context.Context, q *store.Queue) (Retained
 	if err != nil {
 		return RetainedRange{}, err
 	}
-	return s.RetainedRangeOf(ctx, q.Queue, r)
+	return m.RetainedRangeOf(ctx, q.Queue, r)
 }
 
 // PurgeCopies removes the copies of messages up to last, after the queue's stream was purged that far.
-func (s *Manager) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
-	e, err := s.retainedRangeOf(ctx, q)
-	if err == nil && e.Count > 0 {
-		_, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{PurgedTo: last})
+func (m *Manager) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
+	retained, err := m.retainedRangeOf(ctx, q)
+	if err == nil && retained.Count > 0 {
+		_, err = Call(ctx, m, q, methodRetainedRange, retainedRequest{PurgedTo: last})
 	}
 	return err
 }
@@ -113,14 +113,14 @@ type Contents struct {
 	q *store.Queue
 }
 
-func (s *Manager) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
-	e, err := s.retainedRangeOf(ctx, q)
-	if err == nil && e.Count > 0 {
+func (m *Manager) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
+	retained, err := m.retainedRangeOf(ctx, q)
+	if err == nil && retained.Count > 0 {
 		var withCopies retainedResponse
-		withCopies, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{})
-		e = withCopies.RetainedRange
+		withCopies, err = Call(ctx, m, q, methodRetainedRange, retainedRequest{})
+		retained = withCopies.RetainedRange
 	}
-	return Contents{e, s, q}, err
+	return Contents{retained, m, q}, err
 }
 
 func (c Contents) read(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
@@ -148,16 +148,16 @@ func (c Contents) CountBetween(first, last uint64) uint64 {
 }
 
 // CountTagged counts the queue's messages from a sequence on that the group's tags select.
-func (s *Manager) CountTagged(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
-	c, err := s.ContentsOf(ctx, q)
+func (m *Manager) CountTagged(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
+	c, err := m.ContentsOf(ctx, q)
 	if err != nil {
 		return 0, err
 	}
-	n, err := s.Store.CountTagged(ctx, q, g, max(from, c.Removed+1))
+	n, err := m.Store.CountTagged(ctx, q, g, max(from, c.Removed+1))
 	if err != nil || c.Copies.Count(from) == 0 {
 		return n, err
 	}
-	stored, err := s.Store.ListCopies(ctx, q.Ref.Queue)
+	stored, err := m.Store.ListCopies(ctx, q.Ref.Queue)
 	for seq, subject := range stored.Subjects {
 		_, original, _ := schema.ParseCopySubject(subject)
 		if seq >= from && c.Copies.Has(seq) && schema.MatchesTags(g.MessageTags, g.Match, schema.SubjectTags(original)) {
@@ -187,28 +187,28 @@ type StateSummary struct {
 }
 
 // SummariesOf returns the progress of all groups. It ignores messages that are not retained, and counts the expired redriven ones.
-func (h *Coordinator) SummariesOf(at Retained) (all []GroupSummary) {
+func (c *Coordinator) SummariesOf(at Retained) (all []GroupSummary) {
 	first := at.First
-	h.mu.Lock()
-	defer h.unlock()
-	h.stopIfFenced()
-	if !h.space.countsExpired && h.needsExpiryCount(h.space.retained.firstSeq(first)) {
-		h.space.countsExpired = true
-		h.countExpired(func() { h.space.countsExpired = false })
+	c.mu.Lock()
+	defer c.unlock()
+	c.stopIfFenced()
+	if !c.space.countsExpired && c.needsExpiryCount(c.space.retained.firstSeq(first)) {
+		c.space.countsExpired = true
+		c.countExpired(func() { c.space.countsExpired = false })
 	}
-	for id, g := range h.groups {
-		one := GroupSummary{ID: id, Waiting: g.waitingConsumers(), Activity: g.activity(h.space.retained.firstSeq(first)), Totals: g.totals(at)}
+	for id, g := range c.groups {
+		one := GroupSummary{ID: id, Waiting: g.waitingConsumers(), Activity: g.activity(c.space.retained.firstSeq(first)), Totals: g.totals(at)}
 		for kind, to := range map[domain.Kind]*StateSummary{domain.Live: &one.Live, domain.Dead: &one.Dead, domain.Redriven: &one.Redriven} {
-			v := g.buffers[kind]
-			if v == nil || !v.Started() {
+			buf := g.buffers[kind]
+			if buf == nil || !buf.Started() {
 				continue
 			}
 			from := uint64(0)
 			if kind == domain.Live {
-				from = h.space.retained.firstSeq(first)
+				from = c.space.retained.firstSeq(first)
 			}
-			_, out := v.KnownFrom(from)
-			*to = StateSummary{Started: true, Floor: v.Floor(), Done: v.DoneFrom(from), Out: out}
+			_, out := buf.KnownFrom(from)
+			*to = StateSummary{Started: true, Floor: buf.Floor(), Done: buf.DoneFrom(from), Out: out}
 		}
 		all = append(all, one)
 	}

@@ -19,8 +19,10 @@ import (
 // Coordinator serves all consumer groups of one queue. It changes their state in memory, and responds once the journal has the change.
 type Coordinator struct {
 	// These fields do not change once the coordinator is open.
-	s             *Manager
-	Q             *store.Queue
+	manager       *Manager
+	node          *Node          // of the manager
+	store         *store.Project // of the manager
+	Queue         *store.Queue
 	mover         *delay.Mover    // has its own lock
 	shedPlan      shedPlan        // for the queue's max_bytes; has its own lock
 	base          context.Context // ends with the coordinator; nil in an OfflineState
@@ -68,123 +70,124 @@ type Coordinator struct {
 // lazyWriteDelay is when changes are journaled that no request waits for.
 const lazyWriteDelay = 100 * time.Millisecond
 
-// isExclusive reports whether it is certain that no other node serves the queue now. The caller holds h.mu.
-func (h *Coordinator) isExclusive(now time.Time) bool {
-	return now.Sub(h.lastWrite) < journal.ExclusiveFor
+// isExclusive reports whether it is certain that no other node serves the queue now. The caller holds Coordinator.mu.
+func (c *Coordinator) isExclusive(now time.Time) bool {
+	return now.Sub(c.lastWrite) < journal.ExclusiveFor
 }
 
 // ClocksApart is added to visibility timeouts after a takeover, because the new coordinator's clock may be ahead.
 const ClocksApart = 5 * time.Second
 
 // openCoordinator makes this node the queue's coordinator. It fails unless last, stored at seq, is still the journal's last page.
-func (s *Manager) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Coordinator, error) {
+func (m *Manager) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Coordinator, error) {
 	if seq == 0 {
-		if err := s.Store.GroupsStore.Ensure(ctx); err != nil {
+		if err := m.Store.GroupsStore.Ensure(ctx); err != nil {
 			return nil, err
 		}
-		if err := s.Store.CheckExists(ctx, q.Ref.Queue); err != nil {
+		if err := m.Store.CheckExists(ctx, q.Ref.Queue); err != nil {
 			return nil, err // a deleted queue must not get a new journal
 		}
 	}
-	done, err := s.Store.Use(ctx, q.Ref.Queue)
+	done, err := m.Store.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
-	h := newCoordinator(s, q)
-	h.releaseStream = sync.OnceFunc(done)
-	if !h.try(func() { err = h.open(ctx, last, seq) }) {
+	c := newCoordinator(m, q)
+	c.releaseStream = sync.OnceFunc(done)
+	if !c.try(func() { err = c.open(ctx, last, seq) }) {
 		return nil, errPanicked
 	}
 	if err != nil {
-		h.releaseStream()
+		c.releaseStream()
 		return nil, err
 	}
-	return h, nil
+	return c, nil
 }
 
 // open claims and replays the journal, and starts serving.
-func (h *Coordinator) open(ctx context.Context, last journal.Page, seq uint64) error {
+func (c *Coordinator) open(ctx context.Context, last journal.Page, seq uint64) error {
 	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
 	var pages []journal.Page
 	var record *schema.Record
 	all, groupCtx := panics.WithContext(ctx)
 	if seq > 0 {
-		all.Go(func() error { return h.s.Store.CheckExists(groupCtx, h.Q.Ref.Queue) })
+		all.Go(func() error { return c.store.CheckExists(groupCtx, c.Queue.Ref.Queue) })
 	}
 	all.Go(func() (err error) {
-		if err := h.journal.Claim(groupCtx, last, seq); err != nil {
+		if err := c.journal.Claim(groupCtx, last, seq); err != nil {
 			return err
 		}
 		all.Go(func() (err error) { // only after the claim, so that the record has every group of the journal
-			record, err = h.s.Store.FreshRecord(groupCtx, h.Q)
-			if err == nil && (h.Q.IsTopic() || record.EverRouted()) { // an outdated filter would skip messages for good, and a policy release them
-				record, err = h.s.Store.LatestRecord(groupCtx, h.Q)
+			record, err = c.store.FreshRecord(groupCtx, c.Queue)
+			if err == nil && (c.Queue.IsTopic() || record.EverRouted()) { // an outdated filter would skip messages for good, and a policy release them
+				record, err = c.store.LatestRecord(groupCtx, c.Queue)
 			}
 			return err
 		})
-		pages, err = h.journal.TakeOver(groupCtx, seq > 0 && !last.Ended)
+		pages, err = c.journal.TakeOver(groupCtx, seq > 0 && !last.Ended)
 		return err
 	})
 	if err := all.Wait(); err != nil {
 		return err
 	}
-	if err := h.apply(pages); err != nil {
+	if err := c.apply(pages); err != nil {
 		return err
 	}
-	if err := h.openRetained(ctx, record, last); err != nil {
+	if err := c.openRetained(ctx, record, last); err != nil {
 		return err
 	}
-	h.locked(func() {
-		h.opening = true // the writer starts the removal of messages, which serves the groups
+	c.locked(func() {
+		c.opening = true // the writer starts the removal of messages, which serves the groups
 	})
-	h.base, h.stop = context.WithCancelCause(h.s.Store.Base)
-	h.spawn(func() { h.runWriter(h.base) })
-	err := context.Cause(h.base) // a project that has stopped may not have started the writer
+	c.base, c.stop = context.WithCancelCause(c.store.Base)
+	c.spawn(func() { c.runWriter(c.base) })
+	err := context.Cause(c.base) // a project that has stopped may not have started the writer
 	if err == nil {
-		err = h.readGroups(ctx, record)
+		err = c.readGroups(ctx, record)
 	}
 	if err != nil {
-		h.end(err)
+		c.end(err)
 		return err
 	}
-	h.wakeWriter() // which resumes the removal of settled messages
-	if h.s.n.peers != nil {
-		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce, h.expectMessages)
+	c.wakeWriter() // which resumes the removal of settled messages
+	if c.node.peers != nil {
+		c.node.peers.OnStored(c.base, c.Queue.Ref.Queue, c.announce, c.expectMessages)
 	}
-	h.ApplyRoutes(record)
-	h.spawn(func() { h.mover.Resume(h.base) })
-	h.mu.Lock()
-	defer h.unlock()
-	h.opening = false
-	for _, g := range h.groups {
-		for _, v := range g.buffers {
-			v.GiveMoreTime(time.Now().UnixMilli(), ClocksApart.Milliseconds())
+	c.ApplyRoutes(record)
+	c.spawn(func() { c.mover.Resume(c.base) })
+	c.mu.Lock()
+	defer c.unlock()
+	c.opening = false
+	for _, g := range c.groups {
+		for _, buf := range g.buffers {
+			buf.GiveMoreTime(time.Now().UnixMilli(), ClocksApart.Milliseconds())
 		}
 		g.serve()
 	}
 	return nil
 }
 
-func newCoordinator(s *Manager, q *store.Queue) *Coordinator {
+func newCoordinator(m *Manager, q *store.Queue) *Coordinator {
 	id := RandomBatch()
-	h := &Coordinator{
-		s: s, Q: q, journal: journal.NewWriter(s.Store, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
+	c := &Coordinator{
+		manager: m, node: m.node, store: m.Store, Queue: q,
+		journal:     journal.NewWriter(m.Store, q.Ref.Queue, m.node.Name(), hex.EncodeToString(id[:4])),
 		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
 		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*groupstate.State),
 	}
-	h.mover = h.newMover()
-	return h
+	c.mover = c.newMover()
+	return c
 }
 
 // apply replays the pages of the journal.
-func (h *Coordinator) apply(pages []journal.Page) error {
+func (c *Coordinator) apply(pages []journal.Page) error {
 	for _, p := range pages {
-		h.space.retained = h.space.retained.followedBy(p)
+		c.space.retained = c.space.retained.followedBy(p)
 		if p.LastKey != nil {
-			h.lastKey.keyRuns = keyRuns(*p.LastKey)
+			c.lastKey.keyRuns = keyRuns(*p.LastKey)
 		}
 		for name, ops := range p.States {
-			v, err := h.bufferNamed(name)
+			buf, err := c.bufferNamed(name)
 			if err != nil {
 				return err
 			}
@@ -192,7 +195,7 @@ func (h *Coordinator) apply(pages []journal.Page) error {
 				if !o.Known() {
 					return errcode.Errorf(errcode.Unavailable, "the consumer group's journal was written by a newer version; upgrade this node")
 				}
-				v.Apply(o)
+				buf.Apply(o)
 			}
 		}
 	}
@@ -200,65 +203,65 @@ func (h *Coordinator) apply(pages []journal.Page) error {
 }
 
 // readGroups applies the record's flags to the groups, and removes those that were deleted while the queue had no coordinator.
-func (h *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
-	h.locked(func() {
+func (c *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
+	c.locked(func() {
 		for _, g := range r.Groups {
 			if g.Redriven {
-				h.group(g.ID).hasRedriven = true
+				c.group(g.ID).hasRedriven = true
 			}
 			if g.SQS {
-				h.group(g.ID).serveSQS()
+				c.group(g.ID).serveSQS()
 			}
 		}
 	})
-	return h.ForgetDeleted(ctx, r)
+	return c.ForgetDeleted(ctx, r)
 }
 
 // bufferNamed returns the group state with the given journal.StateName.
-func (h *Coordinator) bufferNamed(name string) (*readBuffer, error) {
+func (c *Coordinator) bufferNamed(name string) (*readBuffer, error) {
 	id, kind, err := journal.ParseStateName(name)
 	if err != nil {
 		return nil, err
 	}
-	return h.group(id).buffer(kind), nil
+	return c.group(id).buffer(kind), nil
 }
 
-// group returns a group, and creates its state if necessary. The caller holds h.mu, or the coordinator is not shared yet.
-func (h *Coordinator) group(id domain.GroupID) *servedGroup {
-	g := h.groups[id]
+// group returns a group, and creates its state if necessary. The caller holds Coordinator.mu, or the coordinator is not shared yet.
+func (c *Coordinator) group(id domain.GroupID) *servedGroup {
+	g := c.groups[id]
 	if g == nil {
-		g = &servedGroup{h: h, ref: domain.GroupRef{QueueRef: h.Q.Ref, Group: id}, buffers: make(map[domain.Kind]*readBuffer), polls: make(map[domain.Kind][]*poll)}
-		h.groups[id] = g
+		g = &servedGroup{coord: c, ref: domain.GroupRef{QueueRef: c.Queue.Ref, Group: id}, buffers: make(map[domain.Kind]*readBuffer), polls: make(map[domain.Kind][]*poll)}
+		c.groups[id] = g
 	}
 	return g
 }
 
 // end stops the coordinator without a last write. Waiting requests are retried at its successor.
-func (h *Coordinator) end(err error) {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil {
+func (c *Coordinator) end(err error) {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil {
 		return
 	}
-	h.rejectAll(err)
-	h.reportLostLeases(err)
-	h.releaseStream()
-	callEach(&h.onJournaled, err)
+	c.rejectAll(err)
+	c.reportLostLeases(err)
+	c.releaseStream()
+	callEach(&c.onJournaled, err)
 }
 
-// rejectAll rejects all waiting polls and further requests. The caller holds h.mu.
-func (h *Coordinator) rejectAll(err error) {
-	h.endedBy = err
-	h.stop(err)
-	h.recent.release(h.s.Store.Memory)
-	for _, g := range h.groups {
+// rejectAll rejects all waiting polls and further requests. The caller holds Coordinator.mu.
+func (c *Coordinator) rejectAll(err error) {
+	c.endedBy = err
+	c.stop(err)
+	c.recent.release(c.store.Memory)
+	for _, g := range c.groups {
 		g.endPolls(err)
 	}
-	h.s.mu.Lock()
-	if h.s.all[h.Q.Ref.Queue] == h {
-		delete(h.s.all, h.Q.Ref.Queue)
+	c.manager.mu.Lock()
+	if c.manager.all[c.Queue.Ref.Queue] == c {
+		delete(c.manager.all, c.Queue.Ref.Queue)
 	}
-	h.s.mu.Unlock()
+	c.manager.mu.Unlock()
 }
 
 var errClockWrong = errcode.Errorf(errcode.Unavailable, "this node's clock differs from the other nodes; retry the request")
@@ -269,7 +272,7 @@ func (n *Node) SetClockWrong(wrong bool) {
 	if n.clockWrong.Store(wrong); !wrong {
 		return
 	}
-	for _, h := range n.AllCoordinators() {
-		h.handOverNow()
+	for _, c := range n.AllCoordinators() {
+		c.handOverNow()
 	}
 }

@@ -57,20 +57,20 @@ func (s testNode) open(t *testing.T) *Coordinator {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, err := s.openCoordinator(t.Context(), s.q, last, seq)
+	c, err := s.openCoordinator(t.Context(), s.q, last, seq)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return h
+	return c
 }
 
 func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a")
-	h := a.open(t)
-	h.end(journal.ErrFenced)
-	if a.register(h) == nil || a.CoordinatorOf(a.q.Ref.Queue) == h {
+	c := a.open(t)
+	c.end(journal.ErrFenced)
+	if a.register(c) == nil || a.CoordinatorOf(a.q.Ref.Queue) == c {
 		t.Fatal("an ended coordinator is registered")
 	}
 	if got := a.consume(t, 1, 5*time.Second).bodies(); !slices.Equal(got, []string{"a"}) {
@@ -98,11 +98,11 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	a.send(t, "a", "b", "c")
 	left := a.consume(t, 3, 5*time.Second)
 	a.settle(t, left, 0)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	grown := make(chan error, 1)
-	h.flush(func(error) { // runs on the writer's goroutine
+	c.flush(func(error) { // runs on the writer's goroutine
 		large := map[string][]groupstate.Op{journal.StateName(a.group, domain.Dead): {groupstate.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
-		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
+		grown <- c.journal.Write(t.Context(), large, journal.Page{Pending: true})
 	})
 	if err := <-grown; err != nil {
 		t.Fatal(err)
@@ -117,9 +117,9 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	})
 	a.end()
 	b.settle(t, left, 2)
-	l, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
-	if err != nil || l.Floor != 3 {
-		t.Errorf("the successor has settled %d of 3: %v", l.Floor, err)
+	p, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
+	if err != nil || p.Floor != 3 {
+		t.Errorf("the successor has settled %d of 3: %v", p.Floor, err)
 	}
 }
 
@@ -131,18 +131,18 @@ func TestWaitingPollSurvivesHandover(t *testing.T) {
 	inFlight := a.consume(t, 1, 5*time.Second)
 	polled := make(chan []string, 1)
 	go func() { polled <- b.consume(t, 1, 30*time.Second).bodies() }()
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if !h.hasPolls() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if !c.hasPolls() {
 			return "no poll waits"
 		}
 		return ""
 	})
-	h.handOverIf((*Coordinator).hasPolls)
+	c.handOverIf((*Coordinator).hasPolls)
 	enginetest.Wait(t, func() string {
-		if a.CoordinatorOf(a.q.Ref.Queue) == h {
+		if a.CoordinatorOf(a.q.Ref.Queue) == c {
 			return "the coordinator has not ended"
 		}
 		return ""
@@ -163,18 +163,18 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		t.Fatalf("an empty queue gives %v", got)
 	}
 	a.send(t, "a")
-	h := a.CoordinatorOf(a.q.Ref.Queue)
-	h.mu.Lock()
-	v, now := h.group(a.group).buffer(domain.Live), time.Now()
+	c := a.CoordinatorOf(a.q.Ref.Queue)
+	c.mu.Lock()
+	buf, now := c.group(a.group).buffer(domain.Live), time.Now()
 	var seqs []uint64
 	for seq := uint64(1); seq <= groupstate.MaxKnown; seq++ {
-		v.Read(seq, 0, true, 0)
+		buf.Read(seq, 0, true, 0)
 		seqs = append(seqs, seq)
 	}
 	for part := range slices.Chunk(seqs, domain.MaxBulkReceive) {
-		v.Lease(0, part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
+		buf.Lease(0, part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
 	}
-	h.mu.Unlock()
+	c.mu.Unlock()
 	wantAtLimit := func(when string, want bool) {
 		t.Helper()
 		batch := RandomBatch()
@@ -198,9 +198,9 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	wantAtLimit("after the redelivery", true)
 	use(Use{Seq: 2, Delete: true})
 	wantAtLimit("after a deletion", false)
-	a.withLine(func(v *readBuffer) {
-		v.Read(groupstate.MaxKnown+1, 0, true, 0)
-		v.Lease(0, groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
+	a.withLine(func(buf *readBuffer) {
+		buf.Read(groupstate.MaxKnown+1, 0, true, 0)
+		buf.Lease(0, groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
 	})
 	wantAtLimit("after another delivery", true)
 	a.seekTo(t, 1)
@@ -214,17 +214,17 @@ func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
 	if got := a.consume(t, 1, 100*time.Millisecond).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
 	}
-	h := a.CoordinatorOf(a.q.Ref.Queue)
-	h.mu.Lock()
-	v, started := h.group(a.group).buffer(domain.Live), time.Now()
-	if v.endSeen.IsZero() {
+	c := a.CoordinatorOf(a.q.Ref.Queue)
+	c.mu.Lock()
+	buf, started := c.group(a.group).buffer(domain.Live), time.Now()
+	if buf.endSeen.IsZero() {
 		t.Error("the coordinator has not found out that the queue is empty")
 	}
-	h.mu.Unlock()
+	c.mu.Unlock()
 	a.send(t, "new")
-	h.mu.Lock()
-	v.recordEnd(started)
-	h.mu.Unlock()
+	c.mu.Lock()
+	buf.recordEnd(started)
+	c.mu.Unlock()
 	if got := a.consume(t, 1, recheck-time.Second).bodies(); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("before the periodic check, received %v", got)
 	}
@@ -236,10 +236,10 @@ func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "held")
 	a.consume(t, 1, 5*time.Second)
-	h, now := a.CoordinatorOf(a.q.Ref.Queue), time.Now()
-	h.mu.Lock()
-	h.group(a.group).buffer(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
-	h.mu.Unlock()
+	c, now := a.CoordinatorOf(a.q.Ref.Queue), time.Now()
+	c.mu.Lock()
+	c.group(a.group).buffer(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
+	c.mu.Unlock()
 	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
 		out, err := Call(t.Context(), a.Manager, a.q, MethodExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
 			{Batch: []byte{7: 7}, Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},

@@ -29,55 +29,55 @@ const (
 // quotaRetryPause is the retry interval while the project has no room for dead letters.
 const quotaRetryPause = 2 * time.Second
 
-// startDeadLettering dead-letters the group state's exhausted messages in the background. The caller holds h.mu.
-func (g *servedGroup) startDeadLettering(v *readBuffer) {
-	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
-		v.deadLettering = true
-		g.h.spawn(func() { g.deadLetterAll(v) })
+// startDeadLettering dead-letters the group state's exhausted messages in the background. The caller holds Coordinator.mu.
+func (g *servedGroup) startDeadLettering(buf *readBuffer) {
+	if !buf.deadLettering && len(buf.FirstDying(1)) > 0 {
+		buf.deadLettering = true
+		g.coord.spawn(func() { g.deadLetterAll(buf) })
 	}
 }
 
 // deadLetterAll runs until the group state has no exhausted messages. It journals the final failure, then stores the dead letter,
-// and then settles the message. It holds h.mu except while it waits for storage.
-func (g *servedGroup) deadLetterAll(v *readBuffer) {
-	h := g.h
-	h.mu.Lock()
-	defer h.unlock()
-	defer func() { v.deadLettering = false }()
+// and then settles the message. It holds Coordinator.mu except while it waits for storage.
+func (g *servedGroup) deadLetterAll(buf *readBuffer) {
+	c := g.coord
+	c.mu.Lock()
+	defer c.unlock()
+	defer func() { buf.deadLettering = false }()
 	backoff := tick.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
 	endTransfer := func() {}
 	defer func() { endTransfer() }()
 	for maxCount := deadLetterConcurrency; ; endTransfer() {
-		exhausted := v.FirstDying(maxCount)
-		if h.endedBy != nil || len(exhausted) == 0 {
+		exhausted := buf.FirstDying(maxCount)
+		if c.endedBy != nil || len(exhausted) == 0 {
 			return
 		}
 		var allowed bool
-		if endTransfer, allowed = h.s.beginTransfer(); !allowed {
+		if endTransfer, allowed = c.manager.beginTransfer(); !allowed {
 			endTransfer()
-			if h.unlocked(func() { allowed = h.s.awaitThaw(h.base) }); !allowed {
+			if c.unlocked(func() { allowed = c.manager.awaitThaw(c.base) }); !allowed {
 				return
 			}
 			continue
 		}
-		gen, size := v.Gen(), int64(max(v.meanSize, minDeadLetterCost))
+		gen, size := buf.Gen(), int64(max(buf.meanSize, minDeadLetterCost))
 		written := make(chan error, 1)
-		h.changed[v.name] = v.State
-		h.whenJournaled(func(err error) { written <- err })
+		c.changed[buf.name] = buf.State
+		c.whenJournaled(func(err error) { written <- err })
 		stored := make([]bool, len(exhausted))
 		expired := make([]bool, len(exhausted))
 		storeOne := func(i int) error {
-			if err := h.s.deadLettering.Acquire(h.s.Store.Base, size); err != nil {
+			if err := c.manager.deadLettering.Acquire(c.store.Base, size); err != nil {
 				return err
 			}
-			defer h.s.deadLettering.Release(size)
-			outcome, err := g.deadLetterOne(h.s.Store.Base, v, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
+			defer c.manager.deadLettering.Release(size)
+			outcome, err := g.deadLetterOne(c.store.Base, buf, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
 			stored[i], expired[i] = err == nil, outcome == groupstate.Expired
 			return err
 		}
 		var err error
-		chains := g.deadLetterChains(v, exhausted)
-		h.unlocked(func() {
+		chains := g.deadLetterChains(buf, exhausted)
+		c.unlocked(func() {
 			if err = <-written; err != nil {
 				return
 			}
@@ -98,9 +98,9 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 			if quota.NoSpace(err) {
 				pause, maxCount = quotaRetryPause, 1
 			}
-			h.unlocked(func() {
-				h.s.Store.LimitedLog.Warn(h.s.Store.Base, "cannot dead-letter a message; it stays in its queue and is retried", store.ErrAttr(err))
-				tick.Sleep(h.s.Store.Base, pause)
+			c.unlocked(func() {
+				c.store.LimitedLog.Warn(c.store.Base, "cannot dead-letter a message; it stays in its queue and is retried", store.ErrAttr(err))
+				tick.Sleep(c.store.Base, pause)
 			})
 			continue
 		}
@@ -109,34 +109,34 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 			if !stored[i] {
 				continue
 			}
-			if v.Gen() == gen && expired[i] {
-				v.Expired(d.Seq)
+			if buf.Gen() == gen && expired[i] {
+				buf.Expired(d.Seq)
 			}
-			if v.Gen() == gen { // after a seek, the message is delivered again
-				v.DeadLettered(d.Seq)
-				v.dropBody(d.Seq)
+			if buf.Gen() == gen { // after a seek, the message is delivered again
+				buf.DeadLettered(d.Seq)
+				buf.dropBody(d.Seq)
 			}
-			for _, f := range v.onDeadLettered[d.Seq] {
+			for _, f := range buf.onDeadLettered[d.Seq] {
 				f()
 			}
-			delete(v.onDeadLettered, d.Seq)
+			delete(buf.onDeadLettered, d.Seq)
 		}
-		h.recordChange(v)
+		c.recordChange(buf)
 		g.newMessages(domain.Dead)
 		g.serve()
 	}
 }
 
-// deadLetterChains groups the indexes of exhausted messages that must keep their order. The caller holds h.mu.
-func (g *servedGroup) deadLetterChains(v *readBuffer, exhausted []groupstate.Dying) map[uint64][]int {
+// deadLetterChains groups the indexes of exhausted messages that must keep their order. The caller holds Coordinator.mu.
+func (g *servedGroup) deadLetterChains(buf *readBuffer, exhausted []groupstate.Dying) map[uint64][]int {
 	chains := make(map[uint64][]int)
-	keyless := slices.ContainsFunc(exhausted, func(d groupstate.Dying) bool { return v.KeyOf(d.Seq) == 0 }) // its key may be unread
+	keyless := slices.ContainsFunc(exhausted, func(d groupstate.Dying) bool { return buf.KeyOf(d.Seq) == 0 }) // its key may be unread
 	for i, d := range exhausted {
 		var key uint64
-		if g.h.Q.Mode == domain.Normal {
+		if g.coord.Queue.Mode == domain.Normal {
 			key = d.Seq
 		} else if !keyless {
-			key = v.KeyOf(d.Seq)
+			key = buf.KeyOf(d.Seq)
 		}
 		if len(chains[key]) < deadLettersInOrder {
 			chains[key] = append(chains[key], i)
@@ -146,24 +146,24 @@ func (g *servedGroup) deadLetterChains(v *readBuffer, exhausted []groupstate.Dyi
 }
 
 // deadLetterOne stores one dead letter, unless the message has expired.
-func (g *servedGroup) deadLetterOne(ctx context.Context, v *readBuffer, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
-	got, err := g.readExhausted(ctx, v, seq)
+func (g *servedGroup) deadLetterOne(ctx context.Context, buf *readBuffer, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
+	got, err := g.readExhausted(ctx, buf, seq)
 	if err != nil || len(got) == 0 {
 		return groupstate.Expired, err
 	}
-	l := g.letterOf(v, gen, got[0], failures, reason)
-	if stored, err := g.redirect(ctx, v.kind, l, got[0]); stored || err != nil {
+	l := g.letterOf(buf, gen, got[0], failures, reason)
+	if stored, err := g.redirect(ctx, buf.kind, l, got[0]); stored || err != nil {
 		return groupstate.DeadLettered, err
 	}
 	return groupstate.DeadLettered, g.storeDeadLetter(ctx, l, got[0])
 }
 
-// letterOf collects the facts of a failed message. The caller does not hold h.mu.
-func (g *servedGroup) letterOf(v *readBuffer, gen uint32, f jsclient.Message, failures int, reason string) schema.DeadLetter {
-	l := forward.LetterOf(g.h.Q, schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, v.kind, f)
+// letterOf collects the facts of a failed message. The caller does not hold Coordinator.mu.
+func (g *servedGroup) letterOf(buf *readBuffer, gen uint32, f jsclient.Message, failures int, reason string) schema.DeadLetter {
+	l := forward.LetterOf(g.coord.Queue, schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, buf.kind, f)
 	l.Failures, l.Reason = failures, reason
-	g.h.locked(func() {
-		if first := v.FirstDeliveryOf(f.Seq); first != 0 && l.FirstReceived.IsZero() {
+	g.coord.locked(func() {
+		if first := buf.FirstDeliveryOf(f.Seq); first != 0 && l.FirstReceived.IsZero() {
 			l.FirstReceived = time.UnixMilli(first)
 		}
 	})
@@ -171,33 +171,33 @@ func (g *servedGroup) letterOf(v *readBuffer, gen uint32, f jsclient.Message, fa
 }
 
 func (g *servedGroup) storeDeadLetter(ctx context.Context, l schema.DeadLetter, f jsclient.Message) error {
-	target, err := g.h.s.Store.DeadQueueOf(ctx, g.h.Q, g.ref.Group)
+	target, err := g.coord.store.DeadQueueOf(ctx, g.coord.Queue, g.ref.Group)
 	if err != nil {
 		return err
 	}
 	if target != "" {
-		l.GroupName = g.h.Q.CachedGroupName(g.ref.Group) // DeadQueueOf has read the record
-		if err := g.h.s.Store.StoreDeadLetterIn(ctx, target, l, f); err != nil {
+		l.GroupName = g.coord.Queue.CachedGroupName(g.ref.Group) // DeadQueueOf has read the record
+		if err := g.coord.store.StoreDeadLetterIn(ctx, target, l, f); err != nil {
 			return err
 		}
-		g.h.s.NotifySent(target)
+		g.coord.manager.NotifySent(target)
 		return nil
 	}
-	return g.h.s.Store.StoreDeadLetter(ctx, l)
+	return g.coord.store.StoreDeadLetter(ctx, l)
 }
 
 // readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
-func (g *servedGroup) readExhausted(ctx context.Context, v *readBuffer, seq uint64) ([]jsclient.Message, error) {
+func (g *servedGroup) readExhausted(ctx context.Context, buf *readBuffer, seq uint64) ([]jsclient.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
-	f, err := g.h.s.readOne(ctx, v.stream, seq)
+	f, err := g.coord.manager.readOne(ctx, buf.stream, seq)
 	switch {
 	case !jsclient.Absent(err):
 		return []jsclient.Message{f}, err
-	case v.kind != domain.Live:
+	case buf.kind != domain.Live:
 		return nil, nil
 	}
-	got, err := g.h.readLive(ctx, []uint64{seq})
+	got, err := g.coord.readLive(ctx, []uint64{seq})
 	if store.Has(err, errcode.QueueNotFound) {
 		return nil, nil
 	}

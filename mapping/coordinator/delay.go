@@ -12,36 +12,36 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-func (h *Coordinator) newMover() *delay.Mover {
-	s := h.s
+func (c *Coordinator) newMover() *delay.Mover {
+	m := c.manager
 	return delay.NewMover(delay.Config{
-		Queue: h.Q, Storage: delay.StorageOf(s.Store), Memory: s.Store.Memory, Warn: s.Store.LimitedLog,
-		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.NotifyStored, Transfer: s.Transfer,
+		Queue: c.Queue, Storage: delay.StorageOf(m.Store), Memory: m.Store.Memory, Warn: m.Store.LimitedLog,
+		Spawn: c.spawn, ReadBySeq: m.readMessages, OnStored: m.NotifyStored, Transfer: m.Transfer,
 	})
 }
 
 // delay activates the mover, and responds once the journal shows that the queue has pending work.
-func (h *Coordinator) delay(n delay.Notice, respond func(struct{}, error)) {
-	h.mover.Notify(h.base, n)
-	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+func (c *Coordinator) delay(n delay.Notice, respond func(struct{}, error)) {
+	c.mover.Notify(c.base, n)
+	c.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }
 
 // HasDelayed reports whether the queue may have messages that were sent with a delay.
-func (h *Coordinator) HasDelayed() bool { return h.mover.Active() }
+func (c *Coordinator) HasDelayed() bool { return c.mover.Active() }
 
 // PrepareDelay must precede storing a delayed message. It creates the delay stream, and marks the queue's journal, so that the
 // message is moved even if all nodes stop right after it is stored.
-func (s *Manager) PrepareDelay(ctx context.Context, q *store.Queue) error {
-	if err := s.Store.DelayStore.Ensure(ctx); err != nil {
+func (m *Manager) PrepareDelay(ctx context.Context, q *store.Queue) error {
+	if err := m.Store.DelayStore.Ensure(ctx); err != nil {
 		return err
 	}
-	s.Store.Delays.Store(true)
-	_, err := Call(ctx, s, q, MethodDelay, delay.Notice{})
+	m.Store.Delays.Store(true)
+	_, err := Call(ctx, m, q, MethodDelay, delay.Notice{})
 	return err
 }
 
 // NotifyDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
-func (s *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
+func (m *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
 	d := delay.Notice{}
 	for _, o := range later {
 		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64)
@@ -49,19 +49,19 @@ func (s *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
 			d.Due = at
 		}
 	}
-	s.Store.Spawn(func() {
-		ctx, cancel := context.WithTimeout(s.Store.Base, jsclient.FailoverTimeout)
+	m.Store.Spawn(func() {
+		ctx, cancel := context.WithTimeout(m.Store.Base, jsclient.FailoverTimeout)
 		defer cancel()
-		if _, err := Call(ctx, s, q, MethodDelay, d); err != nil {
-			s.Store.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", store.ErrAttr(err))
+		if _, err := Call(ctx, m, q, MethodDelay, d); err != nil {
+			m.Store.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", store.ErrAttr(err))
 		}
 	})
 }
 
-func (s *Manager) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
-	q, err := s.Store.Queue(ctx, id)
+func (m *Manager) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
+	q, err := m.Store.Queue(ctx, id)
 	if err == nil {
-		_, err = Call(ctx, s, q, MethodDelay, n)
+		_, err = Call(ctx, m, q, MethodDelay, n)
 	}
 	return err
 }
@@ -73,22 +73,22 @@ func (n *Node) AwaitSendsBefore(ctx context.Context, queue domain.QueueRef, coun
 	defer cancel()
 	if n.peers != nil {
 		n.peers.AwaitSendsBefore(ctx, peer.DelaySwitch{Project: queue.Project, Queue: queue.Queue, Count: count}, 1+connectedPeers)
-	} else if s := n.managerOfProject(queue.Project); s != nil {
-		s.Store.FinishSendsBefore(ctx, queue.Queue, count)
+	} else if m := n.managerOfProject(queue.Project); m != nil {
+		m.Store.FinishSendsBefore(ctx, queue.Queue, count)
 	}
 }
 
 // finishSendsBefore serves AwaitSendsBefore. A node that opens the project later reads a record that has the switch.
 func (n *Node) finishSendsBefore(w peer.DelaySwitch, respond func()) {
-	s := n.managerOfProject(w.Project)
-	if s == nil {
+	m := n.managerOfProject(w.Project)
+	if m == nil {
 		respond()
 		return
 	}
-	s.Store.Spawn(func() {
+	m.Store.Spawn(func() {
 		defer respond()
-		ctx, cancel := context.WithTimeout(s.Store.Base, peer.SwitchTimeout)
+		ctx, cancel := context.WithTimeout(m.Store.Base, peer.SwitchTimeout)
 		defer cancel()
-		s.Store.FinishSendsBefore(ctx, w.Queue, w.Count)
+		m.Store.FinishSendsBefore(ctx, w.Queue, w.Count)
 	})
 }

@@ -12,23 +12,23 @@ import (
 )
 
 // ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
-func (h *Coordinator) ForgetDeleted(ctx context.Context, r *schema.Record) error {
-	missing := h.GroupsNotIn(r)
+func (c *Coordinator) ForgetDeleted(ctx context.Context, r *schema.Record) error {
+	missing := c.GroupsNotIn(r)
 	if len(missing) == 0 {
 		return nil
 	}
-	r, err := h.s.Store.LatestRecord(ctx, h.Q)
+	r, err := c.store.LatestRecord(ctx, c.Queue)
 	if err == nil {
-		h.ForgetGroups(slices.DeleteFunc(missing, func(id domain.GroupID) bool { return r.Find(id) != nil }))
+		c.ForgetGroups(slices.DeleteFunc(missing, func(id domain.GroupID) bool { return r.Find(id) != nil }))
 	}
 	return err
 }
 
 // GroupsNotIn returns the groups served here that the record lacks. They were deleted, or created after it was read.
-func (h *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
-	h.mu.Lock()
-	defer h.unlock()
-	for id := range h.groups {
+func (c *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
+	c.mu.Lock()
+	defer c.unlock()
+	for id := range c.groups {
 		if r.Find(id) == nil {
 			missing = append(missing, id)
 		}
@@ -36,38 +36,38 @@ func (h *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 	return missing
 }
 
-func (h *Coordinator) ForgetGroups(deleted []domain.GroupID) {
-	h.mu.Lock()
-	defer h.unlock()
+func (c *Coordinator) ForgetGroups(deleted []domain.GroupID) {
+	c.mu.Lock()
+	defer c.unlock()
 	for _, id := range deleted {
-		h.recordDeleted(id)
-		if g := h.groups[id]; g != nil {
+		c.recordDeleted(id)
+		if g := c.groups[id]; g != nil {
 			if g.feed != nil { // it may have recreated the consumer since the deletion
-				h.s.DeleteDurable(g.ref)
+				c.manager.DeleteDurable(g.ref)
 			}
 			g.endPolls(errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist"))
 			g.route.Load().stop()
-			delete(h.groups, id)
+			delete(c.groups, id)
 		}
 	}
-	h.wakeWriter() // which removes messages that only they had not settled
+	c.wakeWriter() // which removes messages that only they had not settled
 }
 
 // EndCoordinator stops a deleted queue's coordinator on another node. After a lost request, its next write stops it.
-func (s *Manager) EndCoordinator(ctx context.Context, q *store.Queue) {
-	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+func (m *Manager) EndCoordinator(ctx context.Context, q *store.Queue) {
+	last, _, err := m.lastPage(ctx, q.Ref.Queue)
 	node := last.Node()
-	if err != nil || !s.n.isPeer(node) {
+	if err != nil || !m.node.isPeer(node) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, _ = callNode(ctx, s, q, node, methodEnd, struct{}{}, "")
+	_, _ = callNode(ctx, m, q, node, methodEnd, struct{}{}, "")
 }
 
 var errQueueDeleted = errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 
-func (h *Coordinator) deleted(_ struct{}, respond func(struct{}, error)) {
-	h.end(errQueueDeleted)
+func (c *Coordinator) deleted(_ struct{}, respond func(struct{}, error)) {
+	c.end(errQueueDeleted)
 	respond(struct{}{}, nil)
 }

@@ -12,23 +12,23 @@ import (
 )
 
 // pollQuietQueue starts a long poll of a consumer that has acknowledged promptly, and returns once it waits at an idle coordinator.
-func (s testNode) pollQuietQueue(t *testing.T, h *Coordinator) <-chan receivedBatch {
+func (s testNode) pollQuietQueue(t *testing.T, c *Coordinator) <-chan receivedBatch {
 	t.Helper()
 	polled := make(chan receivedBatch, 1)
 	go func() { polled <- s.consume(t, 1, time.Minute) }()
-	h.awaitState(t, "the poll waits at an idle coordinator", func() bool {
-		g := h.group(s.group)
-		return len(polled) > 0 || g.hasPolls() && !g.buffer(domain.Live).reading && !h.writing && h.lazyTimer == nil && len(h.changed) == 0
+	c.awaitState(t, "the poll waits at an idle coordinator", func() bool {
+		g := c.group(s.group)
+		return len(polled) > 0 || g.hasPolls() && !g.buffer(domain.Live).reading && !c.writing && c.lazyTimer == nil && len(c.changed) == 0
 	})
-	h.makeQuiet()
-	h.locked(func() { h.group(s.group).ackSpeed.prompt, h.early.attempts = true, 0 })
+	c.makeQuiet()
+	c.locked(func() { c.group(s.group).ackSpeed.prompt, c.early.attempts = true, 0 })
 	return polled
 }
 
-func (h *Coordinator) awaitState(t *testing.T, what string, reached func() bool) {
+func (c *Coordinator) awaitState(t *testing.T, what string, reached func() bool) {
 	t.Helper()
 	enginetest.Wait(t, func() (problem string) {
-		h.locked(func() {
+		c.locked(func() {
 			if !reached() {
 				problem = "not yet: " + what
 			}
@@ -38,16 +38,16 @@ func (h *Coordinator) awaitState(t *testing.T, what string, reached func() bool)
 }
 
 // blockWriter keeps the writer from beginning another write until release is called.
-func (h *Coordinator) blockWriter(t *testing.T) (release func()) {
+func (c *Coordinator) blockWriter(t *testing.T) (release func()) {
 	blocked, unblock := make(chan struct{}), make(chan struct{})
-	h.flush(func(error) { close(blocked); <-unblock })
+	c.flush(func(error) { close(blocked); <-unblock })
 	<-blocked
 	release = sync.OnceFunc(func() { close(unblock) })
 	t.Cleanup(release)
 	return release
 }
 
-func quietCoordinator(t *testing.T, mode domain.Mode) (a, b testNode, h *Coordinator) {
+func quietCoordinator(t *testing.T, mode domain.Mode) (a, b testNode, c *Coordinator) {
 	t.Helper()
 	a, b = twoNodes(t, domain.NewQueue{Mode: mode})
 	a.takeOver(t)
@@ -60,18 +60,18 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 	for _, sender := range []string{"the coordinator's node", "another node"} {
 		t.Run(sender, func(t *testing.T) {
 			t.Parallel()
-			a, b, h := quietCoordinator(t, domain.Normal)
+			a, b, c := quietCoordinator(t, domain.Normal)
 			if sender != "another node" {
 				b = a
 			}
 			enginetest.Wait(t, func() string {
-				polled := a.pollQuietQueue(t, h)
-				before, release := a.journalEnd(t).Number, h.blockWriter(t)
+				polled := a.pollQuietQueue(t, c)
+				before, release := a.journalEnd(t).Number, c.blockWriter(t)
 				b.lookupOf(b.q.Ref.Queue).lastSend.Store(0)
 				b.NotifySending(b.q)
-				h.awaitState(t, "the early write is due", func() bool { return h.early.running })
+				c.awaitState(t, "the early write is due", func() bool { return c.early.running })
 				b.send(t, "message")
-				h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 1 })
+				c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 1 })
 				if len(polled) > 0 {
 					t.Fatal("the message was delivered before the early write")
 				}
@@ -80,7 +80,7 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 				atReceipt := a.journalEnd(t).Number - before
 				a.settle(t, got, 0)
 				var prompt bool
-				h.locked(func() { prompt = h.group(a.group).ackSpeed.prompt })
+				c.locked(func() { prompt = c.group(a.group).ackSpeed.prompt })
 				if all := a.journalEnd(t).Number - before; atReceipt != 1 || all != 2 || !prompt {
 					return fmt.Sprintf("%d pages until the receipt and %d in all, want 1 and 2; prompt: %t", atReceipt, all, prompt)
 				}
@@ -95,7 +95,7 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 	route := func(r domain.Routing) func(*servedGroup) {
 		return func(g *servedGroup) { g.setRoute(1, r, nil) }
 	}
-	for name, c := range map[string]struct {
+	for name, tc := range map[string]struct {
 		mode   domain.Mode
 		change func(*servedGroup)
 		writes bool
@@ -113,23 +113,23 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 			g.ackSpeed.responded.Store(time.Now().Add(-lazyWriteDelay).UnixMilli())
 			g.recordSettled(g.buffer(domain.Live))
 		}, false},
-		"an open window":          {domain.Normal, func(g *servedGroup) { g.h.lastWrite = time.Now().Add(time.Hour) }, false},
-		"a window about to close": {domain.Normal, func(g *servedGroup) { g.h.lastWrite, g.h.writeTook = time.Now(), time.Second }, true},
-		"write-through":           {domain.Normal, func(g *servedGroup) { g.h.s.n.writeThrough.Add(1) }, false},
-		"repeated misses":         {domain.Normal, func(g *servedGroup) { g.h.early.attempts = maxMisses }, false},
-		"a retry after misses":    {domain.Normal, func(g *servedGroup) { g.h.early.attempts = retryEvery - 1 }, true},
+		"an open window":          {domain.Normal, func(g *servedGroup) { g.coord.lastWrite = time.Now().Add(time.Hour) }, false},
+		"a window about to close": {domain.Normal, func(g *servedGroup) { g.coord.lastWrite, g.coord.writeTook = time.Now(), time.Second }, true},
+		"write-through":           {domain.Normal, func(g *servedGroup) { g.coord.node.writeThrough.Add(1) }, false},
+		"repeated misses":         {domain.Normal, func(g *servedGroup) { g.coord.early.attempts = maxMisses }, false},
+		"a retry after misses":    {domain.Normal, func(g *servedGroup) { g.coord.early.attempts = retryEvery - 1 }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _, h := quietCoordinator(t, c.mode)
-			polled := a.pollQuietQueue(t, h)
-			h.blockWriter(t)
-			h.locked(func() { c.change(h.group(a.group)) })
+			a, _, c := quietCoordinator(t, tc.mode)
+			polled := a.pollQuietQueue(t, c)
+			c.blockWriter(t)
+			c.locked(func() { tc.change(c.group(a.group)) })
 			a.NotifySending(a.q)
-			h.locked(func() {
-				g := h.group(a.group)
-				if h.early.running != c.writes {
-					t.Errorf("the coordinator writes: %t", h.early.running)
+			c.locked(func() {
+				g := c.group(a.group)
+				if c.early.running != tc.writes {
+					t.Errorf("the coordinator writes: %t", c.early.running)
 				}
 				if g.hasPolls() {
 					g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch)
@@ -143,13 +143,13 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 // Whatever happens while a message waits for the early write, exactly one client gets it, and can acknowledge it.
 func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 	t.Parallel()
-	for name, event := range map[string]func(t *testing.T, a, b testNode, h *Coordinator){
+	for name, event := range map[string]func(t *testing.T, a, b testNode, c *Coordinator){
 		"a takeover":    func(t *testing.T, _, b testNode, _ *Coordinator) { b.takeOver(t) },
-		"a handover":    func(_ *testing.T, _, _ testNode, h *Coordinator) { h.handOverNow() },
-		"write-through": func(_ *testing.T, a, _ testNode, _ *Coordinator) { a.n.writeThrough.Add(1) },
-		"the poll's timeout": func(_ *testing.T, a, _ testNode, h *Coordinator) {
-			h.locked(func() {
-				g := h.group(a.group)
+		"a handover":    func(_ *testing.T, _, _ testNode, c *Coordinator) { c.handOverNow() },
+		"write-through": func(_ *testing.T, a, _ testNode, _ *Coordinator) { a.node.writeThrough.Add(1) },
+		"the poll's timeout": func(_ *testing.T, a, _ testNode, c *Coordinator) {
+			c.locked(func() {
+				g := c.group(a.group)
 				g.polls[domain.Live][0].until = time.Now()
 				g.serve()
 			})
@@ -157,25 +157,25 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b, h := quietCoordinator(t, domain.Normal)
-			polled := a.pollQuietQueue(t, h)
-			release := h.blockWriter(t)
+			a, b, c := quietCoordinator(t, domain.Normal)
+			polled := a.pollQuietQueue(t, c)
+			release := c.blockWriter(t)
 			a.NotifySending(a.q)
 			a.send(t, "held")
-			h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 1 })
-			event(t, a, b, h)
+			c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 1 })
+			event(t, a, b, c)
 			release()
 			got := <-polled
 			if fmt.Sprint(got.bodies()) != "[held]" {
 				t.Fatalf("received %v", got.bodies())
 			}
-			h.end(ErrStopping) // it stores nothing more
+			c.end(ErrStopping) // it stores nothing more
 			b.send(t, "free")
 			if next := b.consume(t, 10, 5*time.Second).bodies(); fmt.Sprint(next) != "[free]" {
 				t.Errorf("received %v while a client held the first message", next)
 			}
 			b.settle(t, got, 0)
-			if lost := a.n.LostLeases(); lost != 0 {
+			if lost := a.node.LostLeases(); lost != 0 {
 				t.Errorf("lost %d leases", lost)
 			}
 		})
@@ -184,14 +184,14 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 
 func TestShortPollBehindEarlyWriteGetsMessage(t *testing.T) {
 	t.Parallel()
-	a, _, h := quietCoordinator(t, domain.Normal)
-	long, short := a.pollQuietQueue(t, h), make(chan receivedBatch, 1)
-	release := h.blockWriter(t)
+	a, _, c := quietCoordinator(t, domain.Normal)
+	long, short := a.pollQuietQueue(t, c), make(chan receivedBatch, 1)
+	release := c.blockWriter(t)
 	a.NotifySending(a.q)
 	a.send(t, "1", "2")
-	h.awaitState(t, "the messages are read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 2 })
+	c.awaitState(t, "the messages are read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 2 })
 	go func() { short <- a.consume(t, 1, 0) }()
-	h.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || h.group(a.group).buffer(domain.Live).Out() == 2 })
+	c.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || c.group(a.group).buffer(domain.Live).Out() == 2 })
 	release()
 	if got := fmt.Sprint((<-long).bodies(), (<-short).bodies()); got != "[1] [2]" {
 		t.Errorf("the polls received %s", got)

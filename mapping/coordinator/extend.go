@@ -17,36 +17,36 @@ type ExtendRequest struct {
 	Ago   time.Duration `json:"ago,omitempty"`
 }
 
-func (x ExtendRequest) retry(elapsed time.Duration, mayBeApplied bool) ExtendRequest {
-	x.Again, x.Ago = x.Again || mayBeApplied, elapsed
-	return x
+func (request ExtendRequest) retry(elapsed time.Duration, mayBeApplied bool) ExtendRequest {
+	request.Again, request.Ago = request.Again || mayBeApplied, elapsed
+	return request
 }
 
 // extend applies the request to all its deliveries, or to none.
-func (h *Coordinator) extend(x ExtendRequest, respond func(settleResults, error)) {
-	g := h.group(x.Group)
-	v := g.buffer(x.Kind)
-	out, valid := settleResults{Rejected: make([]rejection, len(x.All))}, true
-	for i, o := range x.All {
-		inFlight, cause := v.checkDelivery(o, time.Now().Add(-x.Ago))
+func (c *Coordinator) extend(request ExtendRequest, respond func(settleResults, error)) {
+	g := c.group(request.Group)
+	buf := g.buffer(request.Kind)
+	out, valid := settleResults{Rejected: make([]rejection, len(request.All))}, true
+	for i, o := range request.All {
+		inFlight, cause := buf.checkDelivery(o, time.Now().Add(-request.Ago))
 		switch {
-		case x.Again && cause == deliveryEnded && v.Knows(batchNumber(o.Batch)) && x.Until[i] <= time.Now().UnixMilli():
+		case request.Again && cause == deliveryEnded && buf.Knows(batchNumber(o.Batch)) && request.Until[i] <= time.Now().UnixMilli():
 			cause = accepted // the timeout that the first attempt set has expired
-		case !inFlight && cause == accepted && !v.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
+		case !inFlight && cause == accepted && !buf.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
 			cause = deliveryEnded
-		case inFlight && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+domain.MaxHold.Milliseconds():
+		case inFlight && request.Until[i] > buf.Given(batchNumber(o.Batch), o.Seq)+domain.MaxHold.Milliseconds():
 			cause = inFlightTooLong
 		}
 		out.Rejected[i], valid = cause, valid && cause == accepted
 	}
 	if valid {
-		for i, o := range x.All {
-			v.Extend(batchNumber(o.Batch), o.Seq, x.Until[i])
+		for i, o := range request.All {
+			buf.Extend(batchNumber(o.Batch), o.Seq, request.Until[i])
 		}
-		h.changed[v.name] = v.State
-		g.startDeadLettering(v)
+		c.changed[buf.name] = buf.State
+		g.startDeadLettering(buf)
 	}
-	h.writeBeforeRejecting(out)
-	h.whenJournaled(func(err error) { respond(out, err) })
+	c.writeBeforeRejecting(out)
+	c.whenJournaled(func(err error) { respond(out, err) })
 	g.setTimer(time.Now())
 }

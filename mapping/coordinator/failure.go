@@ -27,116 +27,116 @@ var (
 // maxRestartWait is the longest remaining back-off that a request waits for. Otherwise it fails at once, and frees its slot.
 const maxRestartWait = time.Second
 
-// lockOpen locks h.mu for a request. If the coordinator has ended, it returns an error without the lock.
-func (h *Coordinator) lockOpen() error {
-	h.mu.Lock()
-	if h.endedBy != nil {
-		h.mu.Unlock()
+// lockOpen locks Coordinator.mu for a request. If the coordinator has ended, it returns an error without the lock.
+func (c *Coordinator) lockOpen() error {
+	c.mu.Lock()
+	if c.endedBy != nil {
+		c.mu.Unlock()
 		return peer.ErrNotApplied
 	}
-	h.lastUsed = time.Now()
+	c.lastUsed = time.Now()
 	return nil
 }
 
-// unlock releases h.mu, and must be deferred directly. During a panic it fails the coordinator first. The panic then continues,
+// unlock releases Coordinator.mu, and must be deferred directly. During a panic it fails the coordinator first. The panic then continues,
 // because the callers must not act on the zero results of an interrupted function.
-func (h *Coordinator) unlock() {
+func (c *Coordinator) unlock() {
 	if v := recover(); v != nil {
-		defer h.mu.Unlock()
+		defer c.mu.Unlock()
 		cause := panics.Capture(v)
-		h.failLocked(cause)
+		c.failLocked(cause)
 		panic(cause)
 	}
-	h.mu.Unlock()
+	c.mu.Unlock()
 }
 
-func (h *Coordinator) locked(f func()) {
-	h.mu.Lock()
-	defer h.unlock()
+func (c *Coordinator) locked(f func()) {
+	c.mu.Lock()
+	defer c.unlock()
 	f()
 }
 
-// unlocked releases h.mu, which the caller holds, while f runs.
-func (h *Coordinator) unlocked(f func()) {
-	h.mu.Unlock()
-	defer h.mu.Lock()
+// unlocked releases Coordinator.mu, which the caller holds, while f runs.
+func (c *Coordinator) unlocked(f func()) {
+	c.mu.Unlock()
+	defer c.mu.Lock()
 	f()
 }
 
-// contain stops a panic, and fails the coordinator. It must be deferred directly, and before h.mu is locked.
-func (h *Coordinator) contain() {
+// contain stops a panic, and fails the coordinator. It must be deferred directly, and before Coordinator.mu is locked.
+func (c *Coordinator) contain() {
 	if v := recover(); v != nil {
-		h.fail(v)
+		c.fail(v)
 	}
 }
 
-// try calls f, and reports whether it returned without a panic. The caller does not hold h.mu.
-func (h *Coordinator) try(f func()) (ok bool) {
-	defer h.contain()
+// try calls f, and reports whether it returned without a panic. The caller does not hold Coordinator.mu.
+func (c *Coordinator) try(f func()) (ok bool) {
+	defer c.contain()
 	f()
 	return true
 }
 
 // spawn runs f in a goroutine of the project.
-func (h *Coordinator) spawn(f func()) { h.s.Store.Spawn(func() { h.try(f) }) }
+func (c *Coordinator) spawn(f func()) { c.store.Spawn(func() { c.try(f) }) }
 
-// afterFunc calls f with h.mu held after d.
-func (h *Coordinator) afterFunc(d time.Duration, f func()) *time.Timer {
+// afterFunc calls f with Coordinator.mu held after d.
+func (c *Coordinator) afterFunc(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
-		defer h.contain()
-		h.locked(f)
+		defer c.contain()
+		c.locked(f)
 	})
 }
 
 // fail ends the coordinator after a panic with the value v.
-func (h *Coordinator) fail(v any) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.failLocked(v)
+func (c *Coordinator) fail(v any) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failLocked(v)
 }
 
-func (h *Coordinator) failLocked(v any) {
-	s, queue := h.s, h.Q.Ref.Queue
-	panics.Report(s.Store.Log, "coordinator", v, "queue", string(queue))
-	if h.failed || h.releaseStream == nil { // an OfflineState holds nothing, and its user discards it
+func (c *Coordinator) failLocked(v any) {
+	m, queue := c.manager, c.Queue.Ref.Queue
+	panics.Report(m.Store.Log, "coordinator", v, "queue", string(queue))
+	if c.failed || c.releaseStream == nil { // an OfflineState holds nothing, and its user discards it
 		return
 	}
-	serving := h.endedBy == nil
-	if h.failed = true; serving {
-		h.endedBy = errFailed
+	serving := c.endedBy == nil
+	if c.failed = true; serving {
+		c.endedBy = errFailed
 	}
-	if h.stop != nil {
-		h.stop(errFailed)
+	if c.stop != nil {
+		c.stop(errFailed)
 	}
-	pause := s.restarts.Pause(string(queue))
-	if serving && s.n.server != nil {
-		s.n.server.RejectPending(h.Q.Ref, errFailed)
+	pause := m.restarts.Pause(string(queue))
+	if serving && m.node.server != nil {
+		m.node.server.RejectPending(c.Queue.Ref, errFailed)
 	}
-	s.unregister(h)
-	close(h.failure)
-	h.releaseAll()
-	s.orphaned.Store(true)
-	s.Store.Spawn(func() {
-		if tick.Sleep(s.Store.Base, pause) {
-			_, _, _ = s.locate(s.Store.Base, h.Q) // after an error, the scan for orphans retries
+	m.unregister(c)
+	close(c.failure)
+	c.releaseAll()
+	m.orphaned.Store(true)
+	m.Store.Spawn(func() {
+		if tick.Sleep(m.Store.Base, pause) {
+			_, _, _ = m.locate(m.Store.Base, c.Queue) // after an error, the scan for orphans retries
 		}
 	})
 }
 
 // releaseAll frees the memory and the waiters of a failed coordinator. Its state may be corrupt, so each step can panic again.
-func (h *Coordinator) releaseAll() {
+func (c *Coordinator) releaseAll() {
 	step := func(f func()) {
-		defer panics.Recover(h.s.Store.Log, "coordinator", nil)
+		defer panics.Recover(c.store.Log, "coordinator", nil)
 		f()
 	}
-	step(h.releaseStream)
-	step(func() { h.reportLostLeases(errFailed) })
-	step(func() { h.recent.release(h.s.Store.Memory) })
-	for _, g := range h.groups {
+	step(c.releaseStream)
+	step(func() { c.reportLostLeases(errFailed) })
+	step(func() { c.recent.release(c.store.Memory) })
+	for _, g := range c.groups {
 		step(func() { g.endPolls(errFailed) })
 	}
-	for len(h.onJournaled) > 0 {
-		step(func() { callEach(&h.onJournaled, errFailed) })
+	for len(c.onJournaled) > 0 {
+		step(func() { callEach(&c.onJournaled, errFailed) })
 	}
 }
 
@@ -151,19 +151,19 @@ func callEach(waiting *[]func(error), err error) {
 }
 
 // unregister makes room for the successor of a failed coordinator.
-func (s *Manager) unregister(h *Coordinator) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, coordinators := range []map[domain.QueueID]*Coordinator{s.all, s.ending} {
-		if coordinators[h.Q.Ref.Queue] == h {
-			delete(coordinators, h.Q.Ref.Queue)
+func (m *Manager) unregister(c *Coordinator) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, coordinators := range []map[domain.QueueID]*Coordinator{m.all, m.ending} {
+		if coordinators[c.Queue.Ref.Queue] == c {
+			delete(coordinators, c.Queue.Ref.Queue)
 		}
 	}
 }
 
 // checkRestart returns an error while this node backs off from a queue whose coordinator has panicked here.
-func (s *Manager) checkRestart(queue domain.QueueID) error {
-	switch left := s.restarts.Remaining(string(queue)); {
+func (m *Manager) checkRestart(queue domain.QueueID) error {
+	switch left := m.restarts.Remaining(string(queue)); {
 	case left > maxRestartWait:
 		return errPanicked
 	case left > 0:

@@ -19,24 +19,24 @@ func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a", "b", "c")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
-	h, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan error, 2)
-	h.try(func() {
+	c, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan error, 2)
+	c.try(func() {
 		defer func() { // the writer runs before the panic is recovered
 			if err := <-written; err == nil {
 				t.Error("the half-applied change was journaled")
 			}
 		}()
-		h.locked(func() {
-			v := h.group(a.group).buffer(domain.Live)
-			v.Purged(3)
-			h.recordChange(v)
-			h.whenJournaled(func(err error) { written <- err })
+		c.locked(func() {
+			buf := c.group(a.group).buffer(domain.Live)
+			buf.Purged(3)
+			c.recordChange(buf)
+			c.whenJournaled(func(err error) { written <- err })
 			panic("planted")
 		})
 		t.Error("the caller continued")
 	})
-	<-h.writerDone
-	if cached := a.n.cached.Load(); cached != 0 {
+	<-c.writerDone
+	if cached := a.node.cached.Load(); cached != 0 {
 		t.Errorf("%d bytes are still charged", cached)
 	}
 	if got := b.consume(t, 10, 5*time.Second).bodies(); !slices.Equal(got, []string{"b", "c"}) {
@@ -48,21 +48,21 @@ func TestPanicInTheWriterReleasesAllWaiters(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
-	h, polled, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan []string, 2), make(chan error, 2)
+	c, polled, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan []string, 2), make(chan error, 2)
 	for _, n := range []testNode{a, b} {
 		go func() { polled <- n.consume(t, 1, 30*time.Second).bodies() }()
 	}
 	enginetest.Wait(t, func() string {
-		h.mu.Lock()
-		defer h.unlock()
-		if h.group(a.group).waitingConsumers() < 2 {
+		c.mu.Lock()
+		defer c.unlock()
+		if c.group(a.group).waitingConsumers() < 2 {
 			return "the polls do not wait yet"
 		}
-		h.whenJournaled(func(error) { panic("planted") })
-		h.whenJournaled(func(err error) { written <- err })
+		c.whenJournaled(func(error) { panic("planted") })
+		c.whenJournaled(func(err error) { written <- err })
 		return ""
 	})
-	if <-h.writerDone; len(written) != 1 {
+	if <-c.writerDone; len(written) != 1 {
 		t.Errorf("the second waiter was called %d times", len(written))
 	}
 	b.send(t, "a", "b")
@@ -75,15 +75,15 @@ func TestFailedCoordinatorRestartsWithoutRequests(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	var failed []*Coordinator
-	explode := method[int, int]{handle: func(h *Coordinator, _ int, _ func(int, error)) {
-		failed = append(failed, h)
+	explode := method[int, int]{handle: func(c *Coordinator, _ int, _ func(int, error)) {
+		failed = append(failed, c)
 		panic("planted")
 	}}
 	if _, err := Call(t.Context(), a.Manager, a.q, explode, 0); !errors.Is(err, errPanicked) || len(failed) != 1 {
 		t.Fatalf("got %v after %d attempts", err, len(failed))
 	}
 	enginetest.Wait(t, func() string {
-		if h := a.CoordinatorOf(a.q.Ref.Queue); h == nil || h == failed[0] {
+		if c := a.CoordinatorOf(a.q.Ref.Queue); c == nil || c == failed[0] {
 			return "there is no successor"
 		}
 		return ""

@@ -33,7 +33,7 @@ const (
 // feed connects a group's live state to its consumer. Coordinator.mu guards it.
 type feed struct {
 	consumer pull.Consumer
-	v        *readBuffer
+	buffer   *readBuffer
 	ctx      context.Context // ends when the feed is closed
 	cancel   context.CancelFunc
 	ticker   *time.Timer
@@ -59,24 +59,24 @@ type feed struct {
 	acks feedAcks
 }
 
-func (s *Manager) durableOf(ref domain.GroupRef) pull.Consumer {
-	return pull.Consumer{Conn: s.Store.Account.Conn, JS: s.Store.JS, Stream: s.Store.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.creating}
+func (m *Manager) durableOf(ref domain.GroupRef) pull.Consumer {
+	return pull.Consumer{Conn: m.Store.Account.Conn, JS: m.Store.JS, Stream: m.Store.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: m.creating}
 }
 
 // DeleteDurable deletes the consumer of a deleted group in the background.
-func (s *Manager) DeleteDurable(ref domain.GroupRef) {
-	s.Store.Spawn(func() { s.durableOf(ref).Delete(s.Store.Base) })
+func (m *Manager) DeleteDurable(ref domain.GroupRef) {
+	m.Store.Spawn(func() { m.durableOf(ref).Delete(m.Store.Base) })
 }
 
 // useFeed records a poll for live messages, and opens the feed if the project's budget allows. Otherwise the group reads directly.
 func (g *servedGroup) useFeed(now time.Time) {
 	if g.feed == nil {
-		if !g.h.s.Store.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
+		if !g.coord.store.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
 			return
 		}
-		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.buffer(domain.Live), late: true, startBy: now.Add(startFor)}
-		f.ctx, f.cancel = context.WithCancel(g.h.base)
-		f.ticker = g.h.afterFunc(feedTick, f.tick)
+		f := &feed{consumer: g.coord.manager.durableOf(g.ref), buffer: g.buffer(domain.Live), late: true, startBy: now.Add(startFor)}
+		f.ctx, f.cancel = context.WithCancel(g.coord.base)
+		f.ticker = g.coord.afterFunc(feedTick, f.tick)
 		g.feed = f
 		f.startPositioning()
 	}
@@ -84,21 +84,21 @@ func (g *servedGroup) useFeed(now time.Time) {
 }
 
 // feedIsStarting reports whether direct reads only bridge the creation of the consumer. Scheduling by key needs read-ahead at once.
-func (v *readBuffer) feedIsStarting() bool {
-	f := v.g.feed
-	return f != nil && f.v == v && !v.Keyed() && time.Now().Before(f.startBy)
+func (buf *readBuffer) feedIsStarting() bool {
+	f := buf.group.feed
+	return f != nil && f.buffer == buf && !buf.Keyed() && time.Now().Before(f.startBy)
 }
 
 // directLimit is how many messages the next direct read requests: while the consumer starts, only what the waiting polls need.
-func (v *readBuffer) directLimit() int {
-	if f := v.g.forwarder; f != nil && f.load.lowOnMemory() {
+func (buf *readBuffer) directLimit() int {
+	if f := buf.group.forwarder; f != nil && f.load.lowOnMemory() {
 		return forwardBatch
 	}
-	if !v.feedIsStarting() {
+	if !buf.feedIsStarting() {
 		return readAhead
 	}
 	wanted := 0
-	for _, p := range v.g.polls[domain.Live] {
+	for _, p := range buf.group.polls[domain.Live] {
 		wanted += p.request.limit()
 	}
 	return min(max(wanted, domain.MaxBatch), readAhead)
@@ -108,7 +108,7 @@ func (v *readBuffer) directLimit() int {
 func (g *servedGroup) closeFeed() {
 	if f := g.feed; f != nil {
 		g.feed = nil
-		g.h.s.Store.Memory.Add(tenancy.MemoryConsumers, -consumerCost)
+		g.coord.store.Memory.Add(tenancy.MemoryConsumers, -consumerCost)
 		f.cancel()
 		f.ticker.Stop()
 		f.detach()
@@ -120,13 +120,13 @@ func (g *servedGroup) closeFeed() {
 func (g *servedGroup) dropFeed() {
 	if g.feed != nil {
 		g.closeFeed()
-		g.h.s.DeleteDurable(g.ref)
+		g.coord.manager.DeleteDurable(g.ref)
 	}
 }
 
 // tick closes the feed of an idle group. Otherwise it keeps the consumer alive, which may need no pull for a long time.
 func (f *feed) tick() {
-	g := f.v.g
+	g := f.buffer.group
 	switch {
 	case g.feed != f:
 	case g.forwarder != nil && time.Since(f.lastPoll) > feedTick:
@@ -165,13 +165,13 @@ func (f *feed) wake() bool {
 // notify serves the group, through the waiting read if there is one.
 func (f *feed) notify() {
 	if !f.wake() {
-		f.v.g.recheck() // serving restarts the timer that would do so
+		f.buffer.group.recheck() // serving restarts the timer that would do so
 	}
 }
 
 // usable reports whether the group state's next message can come from the consumer. Copies in the spill stream cannot.
 func (f *feed) usable() bool {
-	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.retained.Removed
+	return f.ctx.Err() == nil && f.gap == 0 && f.buffer.ReadFrom() > f.buffer.group.coord.space.retained.Removed
 }
 
 // demand takes the next step towards an outstanding pull at the group state's read position.
@@ -185,12 +185,12 @@ func (f *feed) demand() {
 		f.replace, f.late, f.gaps = true, true, 0
 		f.startPositioning()
 	case f.pulling():
-	case f.puller == nil || f.next != f.v.ReadFrom():
+	case f.puller == nil || f.next != f.buffer.ReadFrom():
 		f.startPositioning()
 	default:
 		f.ackThrough(f.next - min(f.next, pull.AckWindow+1))
 		f.pulledAt = time.Now()
-		if f.tooLarge || f.v.meanSize > domain.MaxMessageSize/2 {
+		if f.tooLarge || f.buffer.meanSize > domain.MaxMessageSize/2 {
 			f.puller.PullOne()
 		} else {
 			f.puller.Pull(readAhead)
@@ -200,7 +200,7 @@ func (f *feed) demand() {
 
 // pullForPolls keeps a pull outstanding while polls wait at the end of the queue.
 func (g *servedGroup) pullForPolls() {
-	if f := g.feed; f != nil && len(g.polls[domain.Live]) > 0 && !f.v.mayHaveUnread() && !f.v.Full() && !f.v.hasEnoughAhead() {
+	if f := g.feed; f != nil && len(g.polls[domain.Live]) > 0 && !f.buffer.mayHaveUnread() && !f.buffer.Full() && !f.buffer.hasEnoughAhead() {
 		f.demand()
 	}
 }
@@ -208,23 +208,23 @@ func (g *servedGroup) pullForPolls() {
 func (f *feed) startPositioning() {
 	f.detach()
 	f.positioning = true
-	s := f.v.g.h.s
-	f.v.g.h.spawn(func() {
+	m := f.buffer.group.coord.manager
+	f.buffer.group.coord.spawn(func() {
 		for backoff := tick.NewBackoff(time.Second, feedTick); ; {
 			err := f.position()
 			if err == nil || !backoff.Wait(f.ctx) {
 				return
 			}
-			s.Store.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
-				slog.String("group", string(f.v.g.ref.Group)), store.ErrAttr(err))
+			m.Store.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
+				slog.String("group", string(f.buffer.group.ref.Group)), store.ErrAttr(err))
 		}
 	})
 }
 
 // position creates the consumer if necessary, and resets it to the group state's read position. While it runs, it owns exists,
-// replace and pullFailed. The caller does not hold h.mu.
+// replace and pullFailed. The caller does not hold Coordinator.mu.
 func (f *feed) position() error {
-	h := f.v.g.h
+	c := f.buffer.group.coord
 	if f.pullFailed && !tick.Sleep(f.ctx, time.Second) {
 		return nil
 	}
@@ -234,38 +234,38 @@ func (f *feed) position() error {
 		notCreated = f.consumer.Create(f.ctx, f.replace)
 	}
 	var from uint64
-	h.locked(func() { from = f.v.ReadFrom() })
+	c.locked(func() { from = f.buffer.ReadFrom() })
 	pending, err := f.consumer.Reset(f.ctx, from)
-	h.mu.Lock()
-	defer h.unlock()
+	c.mu.Lock()
+	defer c.unlock()
 	if f.ctx.Err() != nil {
 		return nil
 	}
 	f.startBy = time.Time{}
 	var p *pull.Puller
 	if err == nil {
-		p, err = f.consumer.Subscribe(f.receive, h.fail)
+		p, err = f.consumer.Subscribe(f.receive, c.fail)
 	}
 	if f.exists, f.replace, f.late = err == nil, err != nil, err != nil; err != nil {
 		return errors.Join(notCreated, err)
 	}
 	f.positioning, f.puller, f.next, f.acks.sent = false, p, from, from-1
-	f.v.recordStoredUpTo(from - 1 + pending)
+	f.buffer.recordStoredUpTo(from - 1 + pending)
 	f.notify()
 	return nil
 }
 
-// receive passes deliveries to the group state. It runs on the subscription's goroutine, without h.mu.
+// receive passes deliveries to the group state. It runs on the subscription's goroutine, without Coordinator.mu.
 func (f *feed) receive(p *pull.Puller, got pull.Result) {
-	evaluated, verdicts, err := f.v.filterRead(got.Messages)
+	evaluated, verdicts, err := f.buffer.filterRead(got.Messages)
 	left := uint64(len(got.Messages) - evaluated) // the consumer is reset to deliver these again
 	got.Messages, got.Pending = got.Messages[:evaluated], got.Pending+left
 	if err != nil { // a direct read reports it
 		got = pull.Result{Ended: true, Failed: true}
 	}
-	h := f.v.g.h
-	h.mu.Lock()
-	defer h.unlock()
+	c := f.buffer.group.coord
+	c.mu.Lock()
+	defer c.unlock()
 	if f.puller != p {
 		return
 	}
@@ -286,15 +286,15 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 
 // accept reads the messages into the group state, up to the first gap.
 func (f *feed) accept(got pull.Result, verdicts filtered) {
-	v, now := f.v, time.Now()
+	buf, now := f.buffer, time.Now()
 	last := got.Messages[len(got.Messages)-1].Seq
 	f.next, f.acks.delivery = last+1, got.Delivery
-	v.recordStoredUpTo(last + got.Pending)
+	buf.recordStoredUpTo(last + got.Pending)
 	if last >= f.missed {
 		f.missed = 0
 	}
 	f.scheduleAck() // a direct read may have been so much faster that they are settled already
-	fresh, from := v.unread(got.Messages), v.ReadFrom()
+	fresh, from := buf.unread(got.Messages), buf.ReadFrom()
 	for i, m := range fresh {
 		if want := from + uint64(i); m.Seq != want || !f.usable() {
 			fresh, f.gap = fresh[:i], want
@@ -304,32 +304,32 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	if len(fresh) == 0 {
 		return
 	}
-	v.g.admit(v, fresh, verdicts, now)
-	v.g.h.s.n.readByConsumer.Add(int64(len(fresh)))
-	v.g.h.recordChange(v)
+	buf.group.admit(buf, fresh, verdicts, now)
+	buf.group.coord.node.readByConsumer.Add(int64(len(fresh)))
+	buf.group.coord.recordChange(buf)
 	// Only a direct read satisfies an announcement without a sequence.
-	v.readFailed, v.shortRead = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.announcedAt)
-	if got.Ended || v.shortRead {
-		v.lastRead = now
+	buf.readFailed, buf.shortRead = false, buf.ReadFrom() > buf.lastStored && !buf.lastDirect.Before(buf.announcedAt)
+	if got.Ended || buf.shortRead {
+		buf.lastRead = now
 	}
 }
 
-// await requests messages, waits briefly without h.mu if some are known to be stored, and reports whether the state has advanced.
+// await requests messages, waits briefly without Coordinator.mu if some are known to be stored, and reports whether the state has advanced.
 func (f *feed) await() bool {
-	v, h, from, timeout := f.v, f.v.g.h, f.v.ReadFrom(), newPullTimeout
-	if f.pulling() && from+readAhead > v.lastStored {
+	buf, c, from, timeout := f.buffer, f.buffer.group.coord, f.buffer.ReadFrom(), newPullTimeout
+	if f.pulling() && from+readAhead > buf.lastStored {
 		timeout = lateAfter
 	}
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
-	for expired := false; v.ReadFrom() == from; {
+	for expired := false; buf.ReadFrom() == from; {
 		f.demand()
-		if f.late = f.late || expired; f.late || from > v.lastStored || !f.usable() {
+		if f.late = f.late || expired; f.late || from > buf.lastStored || !f.usable() {
 			return false
 		}
 		woken := make(chan struct{})
 		f.waiter = woken
-		h.unlocked(func() {
+		c.unlocked(func() {
 			select {
 			case <-woken:
 			case <-timer.C:
@@ -365,9 +365,9 @@ type feedAcks struct {
 	scheduled bool
 }
 
-// ackJournaled follows a successful journal write. The caller holds h.mu.
-func (h *Coordinator) ackJournaled() {
-	for _, g := range h.groups {
+// ackJournaled follows a successful journal write. The caller holds Coordinator.mu.
+func (c *Coordinator) ackJournaled() {
+	for _, g := range c.groups {
 		if f := g.feed; f != nil {
 			f.acks.journaled = f.acks.writing
 			f.scheduleAck()
@@ -383,7 +383,7 @@ func (f *feed) scheduleAck() {
 		return
 	}
 	f.acks.scheduled = true
-	f.v.g.h.afterFunc(ackEvery, func() {
+	f.buffer.group.coord.afterFunc(ackEvery, func() {
 		f.acks.scheduled = false
 		f.ackThrough(f.acks.journaled)
 	})

@@ -73,7 +73,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	}
 	cluster.Restart(t, spareServer)
 	a.expect(t, body, 1, 1)
-	a.awaitLine(t, func(v *readBuffer) bool { return v.g.feed.puller != nil })
+	a.awaitLine(t, func(buf *readBuffer) bool { return buf.group.feed.puller != nil })
 	a.expect(t, body, 2, last)
 	a.passThroughDurable(t, body)
 }
@@ -87,8 +87,8 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	a.passThroughDurable(t, "x")
 	last := a.store(t, "held", 1)
 	inFlight := a.await(t, 1)
-	a.withLine(func(v *readBuffer) {
-		v.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
+	a.withLine(func(buf *readBuffer) {
+		buf.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
 	})
 	subject := schema.MessageSubject(a.q.Ref.Queue, nil)
 	for end := last + total; last < end; {
@@ -117,7 +117,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 			t.Fatalf("%d unacknowledged messages block the consumer", n)
 		}
 	}
-	if consumer, direct := a.n.MessagesRead(); consumer < direct {
+	if consumer, direct := a.node.MessagesRead(); consumer < direct {
 		t.Errorf("%d messages came through the consumer, and %d directly", consumer, direct)
 	}
 }

@@ -69,12 +69,12 @@ func (s testNode) expect(t *testing.T, body string, from, to uint64) {
 func (s testNode) passThroughDurable(t *testing.T, body string) (last uint64) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		consumer, direct := s.n.MessagesRead()
+		consumer, direct := s.node.MessagesRead()
 		for range 3 {
 			last = s.store(t, body, 1)
 			s.expect(t, body, last, last)
 		}
-		if c, d := s.n.MessagesRead(); c != consumer+3 || d != direct {
+		if c, d := s.node.MessagesRead(); c != consumer+3 || d != direct {
 			return fmt.Sprintf("%d messages came through the consumer, and %d directly", c-consumer, d-direct)
 		}
 		return ""
@@ -101,17 +101,17 @@ func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	last := a.store(t, "x", 2*readAhead)
 	for range pull.MaxCreating {
-		if err := a.n.creating.Acquire(t.Context()); err != nil {
+		if err := a.node.creating.Acquire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	started := time.Now()
 	a.expect(t, "x", 1, 2*domain.MaxBatch)
-	if _, direct := a.n.MessagesRead(); direct != 2*domain.MaxBatch && time.Since(started) < startFor {
+	if _, direct := a.node.MessagesRead(); direct != 2*domain.MaxBatch && time.Since(started) < startFor {
 		t.Errorf("two polls read %d messages directly, want %d", direct, 2*domain.MaxBatch)
 	}
 	for range pull.MaxCreating {
-		a.n.creating.Release()
+		a.node.creating.Release()
 	}
 	a.expect(t, "x", 2*domain.MaxBatch+1, last)
 	a.passThroughDurable(t, "x")
@@ -174,9 +174,9 @@ func TestASilentConsumerIsBridgedAndReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.Paused })
-	_, before := a.n.MessagesRead()
+	_, before := a.node.MessagesRead()
 	a.passThroughDurable(t, "x")
-	if _, direct := a.n.MessagesRead(); direct == before {
+	if _, direct := a.node.MessagesRead(); direct == before {
 		t.Error("no direct read was counted")
 	}
 }
@@ -197,8 +197,8 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 		"crash": func(a testNode) { a.Store.Account.Conn.Close() },
 		"idle": func(a testNode) {
 			var f *feed
-			a.withLine(func(v *readBuffer) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*idleTimeout) })
-			f.v.g.h.locked(f.tick)
+			a.withLine(func(buf *readBuffer) { f, buf.group.feed.lastPoll = buf.group.feed, time.Now().Add(-2*idleTimeout) })
+			f.buffer.group.coord.locked(f.tick)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

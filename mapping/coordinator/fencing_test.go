@@ -42,14 +42,14 @@ func TestReplacedCoordinatorStopsAfterReadOnlyRequests(t *testing.T) {
 	t.Parallel()
 	a, b, got := replaced(t)
 	b.settle(t, got, 0)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
-	h.mu.Lock()
-	h.lastWrite = h.lastWrite.Add(-checkEvery)
-	h.mu.Unlock()
+	c := a.CoordinatorOf(a.q.Ref.Queue)
+	c.mu.Lock()
+	c.lastWrite = c.lastWrite.Add(-checkEvery)
+	c.mu.Unlock()
 	enginetest.Wait(t, func() string {
-		l, err := Call(t.Context(), a.Manager, a.q, MethodProgress, ProgressRequest{Group: a.group, Kind: domain.Live})
-		if err != nil || l.Floor != 2 {
-			return fmt.Sprintf("%d of 2 are settled: %v", l.Floor, err)
+		p, err := Call(t.Context(), a.Manager, a.q, MethodProgress, ProgressRequest{Group: a.group, Kind: domain.Live})
+		if err != nil || p.Floor != 2 {
+			return fmt.Sprintf("%d of 2 are settled: %v", p.Floor, err)
 		}
 		return ""
 	})

@@ -18,15 +18,15 @@ type filterFailures struct {
 	gen     uint32               // of the group when they were counted
 }
 
-// recordFailure counts a message that the filter could not evaluate. The caller does not hold h.mu.
+// recordFailure counts a message that the filter could not evaluate. The caller does not hold Coordinator.mu.
 func (r *route) recordFailure(seq uint64, verdict domain.Verdict) {
-	h, f := r.g.h, &r.failures
-	h.mu.Lock()
-	defer h.unlock()
+	c, f := r.group.coord, &r.failures
+	c.mu.Lock()
+	defer c.unlock()
 	f.last = domain.FilterFailure{Reason: verdict.Reason, OverLimit: verdict.OverLimit, At: time.Now()}
-	v := r.g.buffer(domain.Live)
-	if f.gen != v.Gen() {
-		f.counted, f.gen = nil, v.Gen()
+	buf := r.group.buffer(domain.Live)
+	if f.gen != buf.Gen() {
+		f.counted, f.gen = nil, buf.Gen()
 	}
 	if f.counted.Has(seq) {
 		return
@@ -34,16 +34,16 @@ func (r *route) recordFailure(seq uint64, verdict domain.Verdict) {
 	if f.counted.Add(seq, seq); len(f.counted) > countedRuns {
 		f.counted = slices.Delete(f.counted, 0, 1)
 	}
-	v.CountFilterErrors(1)
+	buf.CountFilterErrors(1)
 	if verdict.OverLimit {
-		h.s.n.routed.TooCostly.Add(1)
+		c.node.routed.TooCostly.Add(1)
 	}
 }
 
-// lastFilterFailures returns the groups whose filters have failed. The caller holds h.mu.
-func (h *Coordinator) lastFilterFailures() map[domain.GroupID]domain.FilterFailure {
+// lastFilterFailures returns the groups whose filters have failed. The caller holds Coordinator.mu.
+func (c *Coordinator) lastFilterFailures() map[domain.GroupID]domain.FilterFailure {
 	all := make(map[domain.GroupID]domain.FilterFailure)
-	for id, g := range h.groups {
+	for id, g := range c.groups {
 		if r := g.route.Load(); r != nil && r.failures.last.Reason != "" {
 			all[id] = r.failures.last
 		}

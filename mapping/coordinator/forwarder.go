@@ -37,7 +37,7 @@ const (
 // forwarder delivers a group's messages to its target. Coordinator.mu guards the fields from running to sheddable. Unless a method says
 // otherwise, its caller does not hold that lock.
 type forwarder struct {
-	g        *servedGroup
+	group    *servedGroup
 	ctx      context.Context // ends with the group or the coordinator
 	cancel   context.CancelFunc
 	running  bool
@@ -61,11 +61,11 @@ func (n *Node) RoutingTotals() domain.RoutingTotals {
 	return t
 }
 
-// addForwarder begins the group at start unless it has begun, and ends the leases of earlier coordinators. The caller holds h.mu.
+// addForwarder begins the group at start unless it has begun, and ends the leases of earlier coordinators. The caller holds Coordinator.mu.
 func (g *servedGroup) addForwarder(start uint64) {
-	f := &forwarder{g: g, arrived: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1)}
-	f.ctx, f.cancel = context.WithCancel(g.h.base)
-	f.target = forward.QueueTarget{Project: g.h.s.Store, Notifier: g.h.s, Partners: g.h.s.n.Targets.Partners, Source: g.h.Q, Group: g.ref.Group}
+	f := &forwarder{group: g, arrived: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1)}
+	f.ctx, f.cancel = context.WithCancel(g.coord.base)
+	f.target = forward.QueueTarget{Project: g.coord.store, Notifier: g.coord.manager, Partners: g.coord.node.Targets.Partners, Source: g.coord.Queue, Group: g.ref.Group}
 	g.forwarder = f
 	g.buffer(domain.Live).begin(origin{Start: start})
 	r := g.route.Load()
@@ -73,46 +73,46 @@ func (g *servedGroup) addForwarder(start uint64) {
 		f.http = &pusher{forwarder: f}
 	}
 	// The requests of an earlier coordinator may still be running. Where that matters, their leases expire by themselves.
-	keepsLeases := f.http != nil && (g.h.Q.Mode == domain.FIFO || r.Delivery.MaxInFlight > 0)
-	for _, v := range f.lines() {
-		views, _ := v.Views()
+	keepsLeases := f.http != nil && (g.coord.Queue.Mode == domain.FIFO || r.Delivery.MaxInFlight > 0)
+	for _, buf := range f.lines() {
+		views, _ := buf.Views()
 		for _, m := range views {
-			if id, inFlight := v.BatchOf(m.Seq); inFlight && !keepsLeases {
-				v.ReturnBatch(id)
+			if id, inFlight := buf.BatchOf(m.Seq); inFlight && !keepsLeases {
+				buf.ReturnBatch(id)
 			}
 		}
-		g.h.recordChange(v)
+		g.coord.recordChange(buf)
 	}
 }
 
 func (f *forwarder) lines() []*readBuffer {
-	return f.g.buffersFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
+	return f.group.buffersFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
 }
 
-// hasWork reports whether messages may be waiting. The caller holds h.mu.
+// hasWork reports whether messages may be waiting. The caller holds Coordinator.mu.
 func (f *forwarder) hasWork() bool {
-	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.g.paused() &&
+	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.group.paused() &&
 		slices.ContainsFunc(f.lines(), (*readBuffer).mayHaveUnsettled)
 }
 
-func (v *readBuffer) mayHaveUnsettled() bool {
-	known, _ := v.KnownFrom(0)
-	return known > 0 || v.mayHaveUnread()
+func (buf *readBuffer) mayHaveUnsettled() bool {
+	known, _ := buf.KnownFrom(0)
+	return known > 0 || buf.mayHaveUnread()
 }
 
-// startForwarding runs the group's forwarder, if it has one, until no work is left. The caller holds h.mu.
+// startForwarding runs the group's forwarder, if it has one, until no work is left. The caller holds Coordinator.mu.
 func (g *servedGroup) startForwarding() {
 	if f := g.forwarder; f != nil && !f.running && f.hasWork() {
 		f.running = true
 		if f.http != nil {
-			g.h.spawn(f.http.run)
+			g.coord.spawn(f.http.run)
 		} else {
-			g.h.spawn(f.run)
+			g.coord.spawn(f.run)
 		}
 	}
 }
 
-// waitingConsumers counts the polls of clients for the queue's messages. The caller holds h.mu.
+// waitingConsumers counts the polls of clients for the queue's messages. The caller holds Coordinator.mu.
 func (g *servedGroup) waitingConsumers() int {
 	if g.forwarder != nil {
 		return 0
@@ -152,8 +152,8 @@ func (f *forwarder) run() {
 }
 
 func (f *forwarder) continues() bool {
-	f.g.h.mu.Lock()
-	defer f.g.h.unlock()
+	f.group.coord.mu.Lock()
+	defer f.group.coord.unlock()
 	if f.ctx.Err() != nil {
 		return false // running stays set, so the last journal page has Pending set
 	}
@@ -179,7 +179,7 @@ func (f *forwarder) pause(d time.Duration, orUntil <-chan struct{}) {
 // attempt also checks whether its backlog fills the topic or the project.
 func (f *forwarder) pauseAfterFailure(failures int, byDefault time.Duration) {
 	var refused bool
-	f.g.h.locked(func() { refused = f.refused })
+	f.group.coord.locked(func() { refused = f.refused })
 	wait := f.retryPause(failures, byDefault)
 	if !refused || wait != byDefault || wait <= minRefusedPause {
 		f.pause(wait, nil)
@@ -195,13 +195,13 @@ func (f *forwarder) pauseAfterFailure(failures int, byDefault time.Duration) {
 
 // attempt delivers one batch, and reports whether there was one.
 func (f *forwarder) attempt(retry bool) (leased bool, err error) {
-	release, err := f.g.h.s.slots.AcquireProject(f.ctx, retry)
+	release, err := f.group.coord.manager.slots.AcquireProject(f.ctx, retry)
 	if err != nil {
 		return false, err
 	}
 	defer release()
 	var b *forward.Batch
-	err = f.g.h.s.Transfer(f.ctx, func() (err error) {
+	err = f.group.coord.manager.Transfer(f.ctx, func() (err error) {
 		b, err = f.forwardNext()
 		return err
 	})
@@ -211,8 +211,8 @@ func (f *forwarder) attempt(retry bool) (leased bool, err error) {
 
 // forwardNext delivers a batch in a slot of the node. It returns nil if there was none.
 func (f *forwarder) forwardNext() (*forward.Batch, error) {
-	h := f.g.h
-	release, err := h.s.slots.AcquireNode(f.ctx)
+	c := f.group.coord
+	release, err := c.manager.slots.AcquireNode(f.ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -226,7 +226,7 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 		f.settle(b)
 		if err == nil && b.TargetMissing {
 			// Otherwise a successor could deliver these to a recreated queue, behind later messages of their keys.
-			_, err = h.journaledRetained(f.ctx, false)
+			_, err = c.journaledRetained(f.ctx, false)
 		}
 	}
 	f.recordResult(b, err)
@@ -235,25 +235,25 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 
 // deliver sets a batch's results. It loads the route after the lease, so no message meets a route that was replaced before its send.
 func (f *forwarder) deliver(b *forward.Batch) error {
-	r := f.g.route.Load()
+	r := f.group.route.Load()
 	s, err := r.Selector()
 	if err != nil || r.paused() {
 		return err
 	}
-	if err := f.g.h.s.slots.FilterBatch(f.ctx, s, b); err != nil {
+	if err := f.group.coord.manager.slots.FilterBatch(f.ctx, s, b); err != nil {
 		return err
 	}
-	if err := f.g.h.s.slots.SignBatch(f.ctx, s, b, r.topic); err != nil {
+	if err := f.group.coord.manager.slots.SignBatch(f.ctx, s, b, r.topic); err != nil {
 		return err
 	}
 	if err := f.target.Deliver(f.ctx, b, s, r.Target); b.Refusal == nil {
 		return err
 	}
 	if r.Target.Subscriber != "" {
-		f.g.h.s.n.refusals.note(r.Target.Queue.Project, f.g.ref.Project)
+		f.group.coord.node.refusals.note(r.Target.Queue.Project, f.group.ref.Project)
 	}
 	if err := f.shed(b); err != nil && f.ctx.Err() == nil {
-		f.g.h.s.Store.LimitedLog.Warn(f.ctx, "failed to measure a backlog for another project; keeping it", store.ErrAttr(err))
+		f.group.coord.store.LimitedLog.Warn(f.ctx, "failed to measure a backlog for another project; keeping it", store.ErrAttr(err))
 	}
 	if slices.Contains(b.Results, forward.Undelivered) {
 		return b.Refusal
@@ -263,14 +263,14 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 
 // awaitRead keeps a read that has outlasted its poll within the forwarder's slot. It reports whether messages are cached.
 func (f *forwarder) awaitRead() bool {
-	h := f.g.h
-	h.mu.Lock()
-	defer h.unlock()
-	v := f.g.buffer(domain.Live)
-	if v.reading {
+	c := f.group.coord
+	c.mu.Lock()
+	defer c.unlock()
+	buf := f.group.buffer(domain.Live)
+	if buf.reading {
 		idle := make(chan struct{})
-		v.whenIdle = append(v.whenIdle, func() { close(idle) })
-		h.unlocked(func() {
+		buf.whenIdle = append(buf.whenIdle, func() { close(idle) })
+		c.unlocked(func() {
 			select {
 			case <-idle:
 			case <-time.After(maxReadWait):
@@ -278,12 +278,12 @@ func (f *forwarder) awaitRead() bool {
 			}
 		})
 	}
-	return len(v.bodies) > 0
+	return len(buf.bodies) > 0
 }
 
-// startPoll starts a short poll for at most maxCount messages. The caller holds h.mu.
+// startPoll starts a short poll for at most maxCount messages. The caller holds Coordinator.mu.
 func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[LeasedBatch]) {
-	g, id, now := f.g, RandomBatch(), time.Now()
+	g, id, now := f.group, RandomBatch(), time.Now()
 	responses, respond := firstResponse[LeasedBatch]()
 	p := &poll{
 		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Limit: maxCount, AckWait: lease}, arrivedAt: now, until: now,
@@ -304,7 +304,7 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 func (f *forwarder) lease() (*forward.Batch, error) {
 	var p *poll
 	var responses <-chan response[LeasedBatch]
-	f.g.h.locked(func() {
+	f.group.coord.locked(func() {
 		if f.hasWork() {
 			p, responses = f.startPoll(forwardBatch, forwardLease)
 		}
@@ -332,11 +332,11 @@ func (f *forwarder) lease() (*forward.Batch, error) {
 
 // settle ends the lease. Messages without a result return to the group, and count no failure.
 func (f *forwarder) settle(b *forward.Batch) {
-	g, now := f.g, time.Now()
-	g.h.mu.Lock()
-	defer g.h.unlock()
-	v := g.buffer(b.Kind)
-	if f.ctx.Err() != nil || v.Gen() != b.Gen {
+	g, now := f.group, time.Now()
+	g.coord.mu.Lock()
+	defer g.coord.unlock()
+	buf := g.buffer(b.Kind)
+	if f.ctx.Err() != nil || buf.Gen() != b.Gen {
 		return
 	}
 	g.settling.destination = b.Destination
@@ -346,29 +346,29 @@ func (f *forwarder) settle(b *forward.Batch) {
 		switch result := b.Results[i]; result {
 		case forward.Undelivered:
 		case forward.Undeliverable:
-			v.Fail(b.ID, m.Seq, now.UnixMilli(), b.Reasons[i])
+			buf.Fail(b.ID, m.Seq, now.UnixMilli(), b.Reasons[i])
 		default:
-			v.SettleAs(b.ID, m.Seq, result.Outcome())
+			buf.SettleAs(b.ID, m.Seq, result.Outcome())
 			report.Settled++
 		}
 	}
-	g.h.s.n.routed.Count(b, &f.status, now)
+	g.coord.node.routed.Count(b, &f.status, now)
 	report.Failed = report.Entries - report.Settled
-	g.h.s.n.Targets.Forwarded(report)
-	v.ReturnBatch(b.ID)
+	g.coord.node.Targets.Forwarded(report)
+	buf.ReturnBatch(b.ID)
 	copies, _ := b.Copies()
 	g.gate.refund(len(b.Messages) - copies)
-	g.h.lastUsed = now
-	g.h.recordChange(v)
+	g.coord.lastUsed = now
+	g.coord.recordChange(buf)
 	g.serve()
-	f.afterBatch(v, report.Settled, now)
+	f.afterBatch(buf, report.Settled, now)
 }
 
 // recordResult records the outcome of an attempt. Tenants see only errors that were written for them.
 func (f *forwarder) recordResult(b *forward.Batch, err error) {
-	h, now := f.g.h, time.Now()
-	h.mu.Lock()
-	defer h.unlock()
+	c, now := f.group.coord, time.Now()
+	c.mu.Lock()
+	defer c.unlock()
 	switch {
 	case b == nil:
 	case b.Refusal != nil:
@@ -387,8 +387,8 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 		f.status.FailingSince = time.Time{}
 		return
 	}
-	h.s.n.routed.FailedAttempts.Add(1)
-	h.s.Store.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), store.ErrAttr(err))
+	c.node.routed.FailedAttempts.Add(1)
+	c.store.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.group.ref.Group)), store.ErrAttr(err))
 	reason := "the target queue is temporarily unavailable"
 	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
 		reason = own.Message
@@ -396,7 +396,7 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	f.recordFailure(reason, now)
 }
 
-// recordFailure needs h.mu.
+// recordFailure needs Coordinator.mu.
 func (f *forwarder) recordFailure(reason string, now time.Time) {
 	if f.status.LastError, f.status.LastErrorAt = reason, now; f.status.FailingSince.IsZero() {
 		f.status.FailingSince = now
@@ -415,48 +415,48 @@ type forwardLoad struct {
 // lowOnMemory reports whether the forwarder reads no more than it leases.
 func (l *forwardLoad) lowOnMemory() bool { return time.Since(l.lowOnMemoryAt) < feedTick }
 
-// wantsFeed reports whether a durable consumer is worth its memory on all nodes. The caller holds h.mu.
+// wantsFeed reports whether a durable consumer is worth its memory on all nodes. The caller holds Coordinator.mu.
 func (f *forwarder) wantsFeed(now time.Time) bool {
-	return f.g.feed != nil || !f.load.lowOnMemory() && f.load.messages >= readAhead && now.Sub(f.load.since) < 2*feedTick
+	return f.group.feed != nil || !f.load.lowOnMemory() && f.load.messages >= readAhead && now.Sub(f.load.since) < 2*feedTick
 }
 
-// afterBatch frees what the forwarder does not need for its next batch. The caller holds h.mu.
-func (f *forwarder) afterBatch(v *readBuffer, settled int, now time.Time) {
+// afterBatch frees what the forwarder does not need for its next batch. The caller holds Coordinator.mu.
+func (f *forwarder) afterBatch(buf *readBuffer, settled int, now time.Time) {
 	if now.Sub(f.load.since) > feedTick {
 		f.load.since, f.load.messages = now, 0
 	}
 	f.load.messages += settled
-	v.ForgetBatches()
-	if f.g.budget() < 2*min(readAhead*(v.meanSize+bodyOverhead), domain.MaxMessageSize) {
+	buf.ForgetBatches()
+	if f.group.budget() < 2*min(readAhead*(buf.meanSize+bodyOverhead), domain.MaxMessageSize) {
 		f.load.lowOnMemoryAt = now
-		f.g.dropFeed()
+		f.group.dropFeed()
 	}
 	// Reading evicted messages in sequence is cheaper than reading each. A group state that tracks more has searched behind a blocked key.
-	if !v.reading && v.Tracked()-v.Pinned() > len(v.bodies) && v.Tracked() <= 2*readAhead {
-		v.shed(len(v.bodies))
+	if !buf.reading && buf.Tracked()-buf.Pinned() > len(buf.bodies) && buf.Tracked() <= 2*readAhead {
+		buf.shed(len(buf.bodies))
 	}
-	v.Compact()
-	if len(v.bodies) == 0 {
-		v.dropBodies() // which frees their map
+	buf.Compact()
+	if len(buf.bodies) == 0 {
+		buf.dropBodies() // which frees their map
 	}
-	f.g.chargeState()
+	f.group.chargeState()
 }
 
 // slowsTargets does not wait for the node to throttle a project that is an obvious cause of pressure: copies fill memory fast.
-func (s *Manager) slowsTargets() bool {
-	obvious := s.Store.Memory.UnderPressure() && s.Store.Memory.Held(tenancy.MemoryStorage) > s.Store.Memory.Pool(tenancy.MemoryStorage)/8
-	return obvious || s.Store.Memory.Throttled() || s.Store.Host.Capacity.MemoryPressure()
+func (m *Manager) slowsTargets() bool {
+	obvious := m.Store.Memory.UnderPressure() && m.Store.Memory.Held(tenancy.MemoryStorage) > m.Store.Memory.Pool(tenancy.MemoryStorage)/8
+	return obvious || m.Store.Memory.Throttled() || m.Store.Host.Capacity.MemoryPressure()
 }
 
 // pace slows a throttled project's forwarders down, because every copy keeps a deduplication ID in the memory of its replicas.
 // They never stop. The caller holds a slot of the project, so that the project's other forwarders wait too.
 func (f *forwarder) pace(b *forward.Batch) {
-	s := f.g.h.s
-	if b == nil || !s.slowsTargets() {
+	m := f.group.coord.manager
+	if b == nil || !m.slowsTargets() {
 		return
 	}
 	copies, bytes := b.Copies()
-	wait := s.Store.Memory.Pace(max(copies, bytes*forwardBatch/domain.MaxMessageSize))
+	wait := m.Store.Memory.Pace(max(copies, bytes*forwardBatch/domain.MaxMessageSize))
 	b.Messages = nil
 	f.pause(wait, nil)
 }

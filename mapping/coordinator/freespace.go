@@ -28,31 +28,31 @@ const (
 
 // purgeRemoved purges removed messages from the queue's stream. Unless space is tight, they stay for a deduplication window after their
 // removal: a restarted replica rebuilds its deduplication IDs from them, and users search them by ID.
-func (h *Coordinator) purgeRemoved(ctx context.Context) error {
+func (c *Coordinator) purgeRemoved(ctx context.Context) error {
 	var due bool
-	h.locked(func() { due = h.space.purged < h.space.retained.Removed })
+	c.locked(func() { due = c.space.purged < c.space.retained.Removed })
 	if !due {
 		return nil
 	}
-	quota, tight, err := h.s.Store.Quota.Pressure(ctx)
-	if err != nil || !tight && time.Now().Before(h.space.remover.nextPurge) {
+	quota, tight, err := c.store.Quota.Pressure(ctx)
+	if err != nil || !tight && time.Now().Before(c.space.remover.nextPurge) {
 		return err
 	}
-	e, err := h.journaledRetained(ctx, false)
+	retained, err := c.journaledRetained(ctx, false)
 	if err != nil {
 		return err
 	}
-	info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil {
 		return err
 	}
 	interval := info.Config.Duplicates / purgesPerWindow
-	old, err := h.lastStoredBefore(ctx, info, time.Now().Add(-info.Config.Duplicates-min(interval, ClocksApart)))
+	old, err := c.lastStoredBefore(ctx, info, time.Now().Add(-info.Config.Duplicates-min(interval, ClocksApart)))
 	if err != nil {
 		return err
 	}
-	state := &h.space.remover
-	last, searchable := e.Removed, state.removals.olderThan(info.Config.Duplicates, e.Removed, time.Now())
+	state := &c.space.remover
+	last, searchable := retained.Removed, state.removals.olderThan(info.Config.Duplicates, retained.Removed, time.Now())
 	if !tight {
 		last = min(last, old, searchable)
 	}
@@ -61,17 +61,17 @@ func (h *Coordinator) purgeRemoved(ctx context.Context) error {
 			state.nextPurge = time.Now().Add(interval)
 			return nil
 		}
-		if err := h.s.Store.Account.PurgeFront(ctx, info.Config.Name, last+1); err != nil {
+		if err := c.store.Account.PurgeFront(ctx, info.Config.Name, last+1); err != nil {
 			return err
 		}
 		state.lastPurge = time.Now()
-		h.s.n.Freeing.Announce(h.s.Store.ID)
-		h.s.Store.Host.CountPurgedEarly(last - min(last, old))
+		c.node.Freeing.Announce(c.store.ID)
+		c.store.Host.CountPurgedEarly(last - min(last, old))
 	}
 	state.nextPurge = time.Now().Add(interval)
-	h.mu.Lock()
-	defer h.unlock()
-	h.space.purged = max(h.space.purged, last)
+	c.mu.Lock()
+	defer c.unlock()
+	c.space.purged = max(c.space.purged, last)
 	return nil
 }
 
@@ -104,14 +104,14 @@ func (r *removals) olderThan(age time.Duration, removed uint64, now time.Time) u
 }
 
 // lastStoredBefore returns the sequence up to which a stream has only messages that were stored before the time.
-func (h *Coordinator) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, at time.Time) (uint64, error) {
+func (c *Coordinator) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, at time.Time) (uint64, error) {
 	switch state := info.State; {
 	case state.Msgs == 0 || state.LastTime.Before(at):
 		return state.LastSeq, nil
 	case !state.FirstTime.Before(at):
 		return state.FirstSeq - 1, nil
 	}
-	m, err := h.s.Store.Account.Find(ctx, info.Config.Name, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
+	m, err := c.store.Account.Find(ctx, info.Config.Name, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
 	if jsclient.Absent(err) { // purged meanwhile
 		return info.State.FirstSeq - 1, nil
 	}
@@ -119,59 +119,59 @@ func (h *Coordinator) lastStoredBefore(ctx context.Context, info jetstream.Strea
 }
 
 // sweepCopies deletes the stored copies that are outside the retained range.
-func (h *Coordinator) sweepCopies(ctx context.Context) error {
+func (c *Coordinator) sweepCopies(ctx context.Context) error {
 	var due bool
-	h.locked(func() { due = h.space.sweepDue })
+	c.locked(func() { due = c.space.sweepDue })
 	if !due {
 		return nil
 	}
-	e, err := h.journaledRetained(ctx, false)
+	retained, err := c.journaledRetained(ctx, false)
 	if err != nil {
 		return err
 	}
-	stored, err := h.s.Store.ListCopies(ctx, h.Q.Ref.Queue)
+	stored, err := c.store.ListCopies(ctx, c.Queue.Ref.Queue)
 	if err != nil {
 		return err
 	}
 	var garbage []string
 	unlisted := false
 	for seq, subject := range stored.Subjects {
-		if e.excludes(seq) {
+		if retained.excludes(seq) {
 			garbage = append(garbage, subject)
 		}
-		unlisted = unlisted || seq > e.Removed
+		unlisted = unlisted || seq > retained.Removed
 	}
 	// One purge covers them all, unless a successor has stored copies that a lagging or corrupt leader does not list.
-	if len(garbage) > sweepAtOnce && e.Count == 0 && !unlisted {
-		if _, err := h.journaledRetained(ctx, true); err != nil {
+	if len(garbage) > sweepAtOnce && retained.Count == 0 && !unlisted {
+		if _, err := c.journaledRetained(ctx, true); err != nil {
 			return err
 		}
-		garbage = []string{schema.CopiesFilter(h.Q.Ref.Queue)}
+		garbage = []string{schema.CopiesFilter(c.Queue.Ref.Queue)}
 	}
 	began := time.Now()
 	for some := range slices.Chunk(garbage, sweepAtOnce) {
 		var purges panics.Group
 		for _, subject := range some {
-			purges.Go(func() error { return h.s.Store.Account.Purge(ctx, schema.SpillStream, subject, stored.End+1) })
+			purges.Go(func() error { return c.store.Account.Purge(ctx, schema.SpillStream, subject, stored.End+1) })
 		}
 		if err := purges.Wait(); err != nil || time.Since(began) > copyTime {
 			return err
 		}
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	h.space.unlisted, h.space.sweepDue = unlisted, !e.equal(h.space.retained)
+	c.mu.Lock()
+	defer c.unlock()
+	c.space.unlisted, c.space.sweepDue = unlisted, !retained.equal(c.space.retained)
 	return nil
 }
 
 // sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
-func (h *Coordinator) sweepIfDeleted() {
+func (c *Coordinator) sweepIfDeleted() {
 	var due bool
-	h.locked(func() { due = h.space.unlisted && store.Has(h.endedBy, errcode.QueueNotFound) })
+	c.locked(func() { due = c.space.unlisted && store.Has(c.endedBy, errcode.QueueNotFound) })
 	if !due {
 		return
 	}
-	if err := h.s.Store.Account.Purge(h.s.Store.Base, schema.SpillStream, schema.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
-		h.s.Store.LimitedLog.Warn(h.s.Store.Base, "cannot delete the copied messages of a deleted queue", store.ErrAttr(err))
+	if err := c.store.Account.Purge(c.store.Base, schema.SpillStream, schema.CopiesFilter(c.Queue.Ref.Queue), 0); err != nil {
+		c.store.LimitedLog.Warn(c.store.Base, "cannot delete the copied messages of a deleted queue", store.ErrAttr(err))
 	}
 }

@@ -29,20 +29,20 @@ const (
 	transfersGrace = 2 * jsclient.FailoverTimeout
 )
 
-func (s *Manager) frozen() bool {
-	frozen, _ := s.Store.Host.Projects.Suspended(s.Store.ID)
+func (m *Manager) frozen() bool {
+	frozen, _ := m.Store.Host.Projects.Suspended(m.Store.ID)
 	return frozen
 }
 
 // mayPush reports whether the project may start a request to an endpoint.
-func (s *Manager) mayPush() bool {
-	frozen, held := s.Store.Host.Projects.Suspended(s.Store.ID)
+func (m *Manager) mayPush() bool {
+	frozen, held := m.Store.Host.Projects.Suspended(m.Store.ID)
 	return !frozen && !held
 }
 
 // awaitThaw waits while the project is frozen. It returns false if ctx ends first.
-func (s *Manager) awaitThaw(ctx context.Context) bool {
-	for s.frozen() {
+func (m *Manager) awaitThaw(ctx context.Context) bool {
+	for m.frozen() {
 		if !tick.Sleep(ctx, thawCheckEvery) {
 			return false
 		}
@@ -51,45 +51,45 @@ func (s *Manager) awaitThaw(ctx context.Context) bool {
 }
 
 // beginTransfer returns false if the project is frozen. In either case end must be called, and may be called repeatedly.
-func (s *Manager) beginTransfer() (end func(), ok bool) {
-	s.transfers.Add(1) // before the check, so that Drain misses none
-	return sync.OnceFunc(func() { s.transfers.Add(-1) }), !s.frozen()
+func (m *Manager) beginTransfer() (end func(), ok bool) {
+	m.transfers.Add(1) // before the check, so that Drain misses none
+	return sync.OnceFunc(func() { m.transfers.Add(-1) }), !m.frozen()
 }
 
 // Transfer waits while the project is frozen, and then runs one transfer.
-func (s *Manager) Transfer(ctx context.Context, transfer func() error) error {
+func (m *Manager) Transfer(ctx context.Context, transfer func() error) error {
 	for {
-		end, ok := s.beginTransfer()
+		end, ok := m.beginTransfer()
 		if ok {
 			defer end()
 			return transfer()
 		}
-		if end(); !s.awaitThaw(ctx) {
+		if end(); !m.awaitThaw(ctx) {
 			return context.Cause(ctx)
 		}
 	}
 }
 
-func (s *Manager) coordinators() []*Coordinator {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.all))
+func (m *Manager) coordinators() []*Coordinator {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Values(m.all))
 }
 
 // Drain waits for the running pushes and transfers of a frozen project, and until the journals have their results.
-func (s *Manager) Drain(ctx context.Context) error {
-	drainRequests(ctx, s.coordinators, func(time.Duration) {})
+func (m *Manager) Drain(ctx context.Context) error {
+	drainRequests(ctx, m.coordinators, func(time.Duration) {})
 	ctx, cancel := context.WithTimeout(ctx, transfersGrace)
 	defer cancel()
-	for s.transfers.Load() > 0 {
+	for m.transfers.Load() > 0 {
 		if !tick.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}
-	coordinators := s.coordinators()
+	coordinators := m.coordinators()
 	written := make(chan error, 2*len(coordinators)) // a coordinator that panics may report twice
-	for _, h := range coordinators {
-		if !h.try(func() { h.flush(func(err error) { written <- err }) }) {
+	for _, c := range coordinators {
+		if !c.try(func() { c.flush(func(err error) { written <- err }) }) {
 			written <- errPanicked
 		}
 	}
@@ -107,9 +107,9 @@ func (s *Manager) Drain(ctx context.Context) error {
 }
 
 // StopCoordinators ends the project's coordinators after their next write. Their polls seek a successor, and fail in a frozen project.
-func (s *Manager) StopCoordinators() {
-	for _, h := range s.coordinators() {
-		h.try(h.handOverNow)
+func (m *Manager) StopCoordinators() {
+	for _, c := range m.coordinators() {
+		c.try(c.handOverNow)
 	}
 }
 
@@ -125,23 +125,23 @@ type HoldRequest struct {
 	Live bool `json:"live,omitempty"`
 }
 
-func (h *Coordinator) hold(w HoldRequest, respond func(bool, error)) {
-	g := h.group(w.Group)
-	v := g.buffer(domain.Dead)
+func (c *Coordinator) hold(w HoldRequest, respond func(bool, error)) {
+	g := c.group(w.Group)
+	buf := g.buffer(domain.Dead)
 	if w.Live {
-		v = g.buffer(domain.Live)
+		buf = g.buffer(domain.Live)
 	} else {
-		if !v.Started() {
-			v.Begin(0, 1)
+		if !buf.Started() {
+			buf.Begin(0, 1)
 		}
-		v.dropCache() // a redriven dead letter must not be delivered from the cache, or from a lagging replica
-		v.Finish(w.Moved)
+		buf.dropCache() // a redriven dead letter must not be delivered from the cache, or from a lagging replica
+		buf.Finish(w.Moved)
 	}
 	now := time.Now().UnixMilli()
 	g.expectRedriven(w.Stored)
-	paused := v.Hold(now, groupstate.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
-	h.changed[v.name] = v.State
-	h.whenJournaled(func(err error) { respond(paused, err) })
+	paused := buf.Hold(now, groupstate.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
+	c.changed[buf.name] = buf.State
+	c.whenJournaled(func(err error) { respond(paused, err) })
 	g.hasRedriven = g.hasRedriven || w.Redriven
 	g.newMessages(domain.Live, domain.Dead, domain.Redriven)
 }

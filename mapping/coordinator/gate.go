@@ -24,71 +24,71 @@ type gate struct {
 	reachedAt time.Time
 }
 
-func (t *gate) configure(p domain.DeliveryPolicy, now time.Time) {
-	t.reached = ""
-	t.change(p, t.defaultRate, now)
+func (g *gate) configure(p domain.DeliveryPolicy, now time.Time) {
+	g.reached = ""
+	g.change(p, g.defaultRate, now)
 }
 
 // setDefaultRate sets the rate that applies while the policy has none.
-func (t *gate) setDefaultRate(rate float64, now time.Time) { t.change(t.policy, rate, now) }
+func (g *gate) setDefaultRate(rate float64, now time.Time) { g.change(g.policy, rate, now) }
 
 // change keeps the tokens of a running bucket. A new bucket has no burst, but it has the one token that the time since the last lease
 // has earned. Otherwise a rare short poll, which always meets a new coordinator, would never get a message.
-func (t *gate) change(p domain.DeliveryPolicy, defaultRate float64, now time.Time) {
-	running := t.rate() > 0
-	t.fill(now)
-	t.policy, t.defaultRate = p, defaultRate
+func (g *gate) change(p domain.DeliveryPolicy, defaultRate float64, now time.Time) {
+	running := g.rate() > 0
+	g.fill(now)
+	g.policy, g.defaultRate = p, defaultRate
 	if !running {
-		t.tokens = min(max(t.rate()*now.Add(-ClocksApart).Sub(t.spentAt).Seconds(), 0), 1)
+		g.tokens = min(max(g.rate()*now.Add(-ClocksApart).Sub(g.spentAt).Seconds(), 0), 1)
 	}
-	t.tokens = min(t.tokens, t.capacity())
+	g.tokens = min(g.tokens, g.capacity())
 }
 
-func (t *gate) rate() float64     { return cmp.Or(t.policy.Rate, t.defaultRate) }
-func (t *gate) capacity() float64 { return max(t.rate(), 1) }
+func (g *gate) rate() float64     { return cmp.Or(g.policy.Rate, g.defaultRate) }
+func (g *gate) capacity() float64 { return max(g.rate(), 1) }
 
-func (t *gate) fill(now time.Time) {
-	if now.After(t.filledAt) {
-		t.tokens, t.filledAt = min(t.tokens+t.rate()*now.Sub(t.filledAt).Seconds(), t.capacity()), now
+func (g *gate) fill(now time.Time) {
+	if now.After(g.filledAt) {
+		g.tokens, g.filledAt = min(g.tokens+g.rate()*now.Sub(g.filledAt).Seconds(), g.capacity()), now
 	}
 }
 
 // allowance returns how many messages may be leased. If only a token is missing, wake is when there will be one.
-func (t *gate) allowance(now time.Time, inFlight int) (n int, wake time.Time) {
+func (g *gate) allowance(now time.Time, inFlight int) (n int, wake time.Time) {
 	n = math.MaxInt32
-	if t.policy.MaxInFlight > 0 {
-		n = max(t.policy.MaxInFlight-inFlight, 0)
+	if g.policy.MaxInFlight > 0 {
+		n = max(g.policy.MaxInFlight-inFlight, 0)
 	}
 	switch {
-	case t.policy.Paused:
+	case g.policy.Paused:
 		return 0, wake
-	case n == 0 || t.rate() == 0:
+	case n == 0 || g.rate() == 0:
 		return n, wake
 	}
-	if t.fill(now); t.tokens < 1 {
-		wake = now.Add(time.Duration((1-t.tokens)/t.rate()*float64(time.Second)) + time.Microsecond) // which covers rounding
+	if g.fill(now); g.tokens < 1 {
+		wake = now.Add(time.Duration((1-g.tokens)/g.rate()*float64(time.Second)) + time.Microsecond) // which covers rounding
 	}
-	return min(n, int(t.tokens)), wake
+	return min(n, int(g.tokens)), wake
 }
 
 // take accounts for a lease of n allowed messages, after which inFlight are in flight.
-func (t *gate) take(n int, now time.Time, inFlight int) {
-	if t.rate() > 0 {
-		t.fill(now)
-		t.tokens, t.spentAt = t.tokens-float64(n), now
+func (g *gate) take(n int, now time.Time, inFlight int) {
+	if g.rate() > 0 {
+		g.fill(now)
+		g.tokens, g.spentAt = g.tokens-float64(n), now
 	}
-	if limit := t.limit(now, inFlight); limit != "" {
-		t.reached, t.reachedAt = limit, now
+	if limit := g.limit(now, inFlight); limit != "" {
+		g.reached, g.reachedAt = limit, now
 	}
 }
 
 // refund returns the tokens of leased messages that were not delivered.
-func (t *gate) refund(n int) { t.tokens = min(t.tokens+float64(n), t.capacity()) }
+func (g *gate) refund(n int) { g.tokens = min(g.tokens+float64(n), g.capacity()) }
 
 // limit returns the limit that allows no lease now, if there is one. A pause is not a limit.
-func (t *gate) limit(now time.Time, inFlight int) domain.Throttle {
-	switch n, wake := t.allowance(now, inFlight); {
-	case n > 0 || t.policy.Paused:
+func (g *gate) limit(now time.Time, inFlight int) domain.Throttle {
+	switch n, wake := g.allowance(now, inFlight); {
+	case n > 0 || g.policy.Paused:
 		return ""
 	case wake.IsZero():
 		return domain.ThrottledInFlight
@@ -97,12 +97,12 @@ func (t *gate) limit(now time.Time, inFlight int) domain.Throttle {
 }
 
 // throttle returns the limit that is reached now or was reached recently.
-func (t *gate) throttle(now time.Time, inFlight int) domain.Throttle {
-	if limit := t.limit(now, inFlight); limit != "" || now.Sub(t.reachedAt) >= throttledFor {
+func (g *gate) throttle(now time.Time, inFlight int) domain.Throttle {
+	if limit := g.limit(now, inFlight); limit != "" || now.Sub(g.reachedAt) >= throttledFor {
 		return limit
 	}
-	return t.reached
+	return g.reached
 }
 
 // isSlow reports whether the wait for a token can last longer than a takeover.
-func (t *gate) isSlow() bool { return 0 < t.rate() && t.rate() < 10 }
+func (g *gate) isSlow() bool { return 0 < g.rate() && g.rate() < 10 }

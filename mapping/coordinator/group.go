@@ -13,7 +13,7 @@ import (
 // servedGroup is a consumer group at its coordinator: its states and its waiting polls. Coordinator.mu guards it, and its methods
 // expect the caller to hold that lock unless they say otherwise.
 type servedGroup struct {
-	h           *Coordinator
+	coord       *Coordinator
 	ref         domain.GroupRef
 	buffers     map[domain.Kind]*readBuffer
 	polls       map[domain.Kind][]*poll // domain.Live or domain.Dead
@@ -35,35 +35,35 @@ type servedGroup struct {
 
 // buffer returns the group's state for a kind of message, and creates it if necessary.
 func (g *servedGroup) buffer(kind domain.Kind) *readBuffer {
-	v := g.buffers[kind]
-	if v != nil {
-		return v
+	buf := g.buffers[kind]
+	if buf != nil {
+		return buf
 	}
-	q := g.h.Q
-	v = &readBuffer{
-		State: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.StateName(g.ref.Group, kind), kind: kind,
+	q := g.coord.Queue
+	buf = &readBuffer{
+		State: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), group: g, queue: q, name: journal.StateName(g.ref.Group, kind), kind: kind,
 		stream: schema.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
 	case domain.Dead:
-		v.stream, v.filter = schema.DeadStream, schema.DeadFilter(g.ref)
+		buf.stream, buf.filter = schema.DeadStream, schema.DeadFilter(g.ref)
 	case domain.Redriven:
-		v.stream, v.filter = schema.DeadStream, schema.RedrivenFilter(g.ref)
+		buf.stream, buf.filter = schema.DeadStream, schema.RedrivenFilter(g.ref)
 	}
 	if g.forSQS && kind != domain.Dead {
-		v.CountEach()
+		buf.CountEach()
 	}
-	g.applyBackoff(v)
-	g.buffers[kind] = v
-	return v
+	g.applyBackoff(buf)
+	g.buffers[kind] = buf
+	return buf
 }
 
 // serveSQS switches to the SQS rule that every receive of a message counts as an attempt.
 func (g *servedGroup) serveSQS() {
 	g.forSQS = true
-	for kind, v := range g.buffers {
+	for kind, buf := range g.buffers {
 		if kind != domain.Dead {
-			v.CountEach()
+			buf.CountEach()
 		}
 	}
 }
@@ -81,33 +81,33 @@ func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	return []*readBuffer{g.buffer(domain.Live)}
 }
 
-func (g *servedGroup) applySettings(v *readBuffer) {
-	if kept := v.retentionPeriod(); kept != v.retention {
-		v.retention = kept
-		v.recheckRetention()
+func (g *servedGroup) applySettings(buf *readBuffer) {
+	if kept := buf.retentionPeriod(); kept != buf.retention {
+		buf.retention = kept
+		buf.recheckRetention()
 	}
 	switch {
-	case v.kind == domain.Dead:
+	case buf.kind == domain.Dead:
 	case g.pusher() != nil: // which counts the attempts itself
-		v.SetLimit(groupstate.GiveUpOnly)
+		buf.SetLimit(groupstate.GiveUpOnly)
 	case g.forwarder != nil: // which fails a message only if it can never be delivered
-		v.SetLimit(1)
+		buf.SetLimit(1)
 	default:
-		v.SetLimit(g.h.Q.MaxConsume())
+		buf.SetLimit(g.coord.Queue.MaxConsume())
 	}
-	if v.kind == domain.Live {
-		v.SetDelay(time.Duration(g.h.Q.Delay.Load()).Milliseconds())
+	if buf.kind == domain.Live {
+		buf.SetDelay(time.Duration(g.coord.Queue.Delay.Load()).Milliseconds())
 	}
 }
 
 // SettingsChanged applies the queue's current settings to all groups, including idle ones and those with waiting polls.
-func (h *Coordinator) SettingsChanged() {
-	h.mu.Lock()
-	defer h.unlock()
-	for _, g := range h.groups {
-		for _, v := range g.buffers {
-			v.recheckRetention() // two quick changes may look like none
-			h.recordChange(v)
+func (c *Coordinator) SettingsChanged() {
+	c.mu.Lock()
+	defer c.unlock()
+	for _, g := range c.groups {
+		for _, buf := range g.buffers {
+			buf.recheckRetention() // two quick changes may look like none
+			c.recordChange(buf)
 		}
 		g.serve()
 	}

@@ -30,110 +30,110 @@ type handover struct {
 	leasesUnwritten, leasesInWrite int
 }
 
-// recordUnsavedLeases schedules the write for leases that are granted ahead of the journal. The caller holds h.mu.
-func (g *servedGroup) recordUnsavedLeases(v *readBuffer, messages int) {
-	g.h.recordChange(v)
+// recordUnsavedLeases schedules the write for leases that are granted ahead of the journal. The caller holds Coordinator.mu.
+func (g *servedGroup) recordUnsavedLeases(buf *readBuffer, messages int) {
+	g.coord.recordChange(buf)
 	if g.forwarder == nil { // a forwarder's lease ends with its coordinator anyway
-		g.h.leasesUnwritten += messages
+		g.coord.leasesUnwritten += messages
 	}
 }
 
-// handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until its requests to HTTP
+// handOverIf starts a handover if may, which runs under Coordinator.mu, returns true. The coordinator keeps serving until its requests to HTTP
 // targets have finished, and the journal has every lease, however slow storage is. Its successor serves the polls that wait here.
-func (h *Coordinator) handOverIf(may func(*Coordinator) bool) (started bool) {
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil || h.draining || h.leaving || !may(h) {
+func (c *Coordinator) handOverIf(may func(*Coordinator) bool) (started bool) {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil || c.draining || c.leaving || !may(c) {
 		return false
 	}
-	if h.draining = h.slowestRequest() > 0; !h.draining {
-		h.leave()
+	if c.draining = c.slowestRequest() > 0; !c.draining {
+		c.leave()
 		return true
 	}
-	h.spawn(func() {
-		drainRequests(h.base, func() []*Coordinator { return []*Coordinator{h} }, func(limit time.Duration) {
-			h.mu.Lock()
-			defer h.unlock()
-			h.drainLimit = limit
+	c.spawn(func() {
+		drainRequests(c.base, func() []*Coordinator { return []*Coordinator{c} }, func(limit time.Duration) {
+			c.mu.Lock()
+			defer c.unlock()
+			c.drainLimit = limit
 		})
-		h.handOverNow()
+		c.handOverNow()
 	})
 	return true
 }
 
 // handOverNow is a handover that cancels the running requests to HTTP targets, for a coordinator that must not keep serving.
-func (h *Coordinator) handOverNow() {
-	h.mu.Lock()
-	defer h.unlock()
-	h.leave()
+func (c *Coordinator) handOverNow() {
+	c.mu.Lock()
+	defer c.unlock()
+	c.leave()
 }
 
-// leave ends the coordinator after its next write. The caller holds h.mu.
-func (h *Coordinator) leave() {
-	if h.endedBy == nil && !h.leaving {
-		h.leaving = true
-		h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) }) // after an error, the coordinator has already ended
+// leave ends the coordinator after its next write. The caller holds Coordinator.mu.
+func (c *Coordinator) leave() {
+	if c.endedBy == nil && !c.leaving {
+		c.leaving = true
+		c.whenJournaled(func(error) { c.stop(peer.ErrElsewhere) }) // after an error, the coordinator has already ended
 	}
 }
 
 // endGracefully rejects further requests, writes the last page, and then lets a successor take over.
-func (h *Coordinator) endGracefully(cause error) {
-	if !h.beginEnding(cause) {
+func (c *Coordinator) endGracefully(cause error) {
+	if !c.beginEnding(cause) {
 		return
 	}
-	lines, pageHeader, due := h.takeChanges(true)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(h.s.Store.Base), h.gracePeriod())
+	lines, pageHeader, due := c.takeChanges(true)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.store.Base), c.gracePeriod())
 	defer cancel()
 	var err error
 	if due {
-		err = h.journal.Write(ctx, lines, pageHeader)
+		err = c.journal.Write(ctx, lines, pageHeader)
 	}
-	h.finishEnding(err)
-	callEach(&h.inWrite, err)
+	c.finishEnding(err)
+	callEach(&c.inWrite, err)
 }
 
 // beginEnding moves the coordinator from Manager.all to Manager.ending. It returns false if the coordinator has already ended.
-func (h *Coordinator) beginEnding(cause error) bool {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil {
+func (c *Coordinator) beginEnding(cause error) bool {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil {
 		return false
 	}
-	for _, b := range h.s.confirmer.take(h.Q) {
-		h.confirmBatchDelivery(b)
+	for _, b := range c.manager.confirmer.take(c.Queue) {
+		c.confirmBatchDelivery(b)
 	}
-	h.s.mu.Lock()
-	h.s.ending[h.Q.Ref.Queue] = h
-	h.s.mu.Unlock()
-	h.rejectAll(cause)
+	c.manager.mu.Lock()
+	c.manager.ending[c.Queue.Ref.Queue] = c
+	c.manager.mu.Unlock()
+	c.rejectAll(cause)
 	return true
 }
 
 // finishEnding takes the result of the last write, and unregisters the coordinator.
-func (h *Coordinator) finishEnding(err error) {
-	h.mu.Lock()
-	defer h.unlock()
+func (c *Coordinator) finishEnding(err error) {
+	c.mu.Lock()
+	defer c.unlock()
 	if err != nil {
-		h.reportLostLeases(err)
+		c.reportLostLeases(err)
 	}
-	h.releaseStream()
-	h.s.mu.Lock()
-	if l := h.s.lookups[h.Q.Ref.Queue]; l != nil && h.yields {
+	c.releaseStream()
+	c.manager.mu.Lock()
+	if l := c.manager.lookups[c.Queue.Ref.Queue]; l != nil && c.yields {
 		l.yieldsUntil.Store(new(time.Now().Add(yieldFor)))
 	}
-	if h.s.ending[h.Q.Ref.Queue] == h {
-		delete(h.s.ending, h.Q.Ref.Queue)
+	if c.manager.ending[c.Queue.Ref.Queue] == c {
+		delete(c.manager.ending, c.Queue.Ref.Queue)
 	}
-	h.s.mu.Unlock()
+	c.manager.mu.Unlock()
 }
 
 // gracePeriod is how long a write may take once the coordinator is stopping.
-func (h *Coordinator) gracePeriod() time.Duration {
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	if h.leasesUnwritten+h.leasesInWrite > 0 {
+func (c *Coordinator) gracePeriod() time.Duration {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	if c.leasesUnwritten+c.leasesInWrite > 0 {
 		return jsclient.FailoverTimeout
 	}
 	return jsclient.AttemptFor
@@ -152,41 +152,41 @@ func extendContext(ctx context.Context, by func() time.Duration) (context.Contex
 	}
 }
 
-// reportLostLeases logs and counts the leases that a failed coordinator could not save. The caller holds h.mu.
-func (h *Coordinator) reportLostLeases(cause error) {
-	lost := h.leasesUnwritten + h.leasesInWrite
-	h.leasesUnwritten, h.leasesInWrite = 0, 0
+// reportLostLeases logs and counts the leases that a failed coordinator could not save. The caller holds Coordinator.mu.
+func (c *Coordinator) reportLostLeases(cause error) {
+	lost := c.leasesUnwritten + c.leasesInWrite
+	c.leasesUnwritten, c.leasesInWrite = 0, 0
 	if lost == 0 || store.Has(cause, errcode.QueueNotFound) {
 		return
 	}
-	h.s.n.lostLeases.Add(int64(lost))
-	h.s.Store.Log.LogAttrs(context.Background(), slog.LevelWarn, "queue coordinator ended with unsaved leases; these messages may be redelivered early",
-		slog.String("queue", string(h.Q.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, journal.ErrFenced)), store.ErrAttr(cause))
+	c.node.lostLeases.Add(int64(lost))
+	c.store.Log.LogAttrs(context.Background(), slog.LevelWarn, "queue coordinator ended with unsaved leases; these messages may be redelivered early",
+		slog.String("queue", string(c.Queue.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, journal.ErrFenced)), store.ErrAttr(cause))
 }
 
 // LostLeases returns how many in-flight messages this node's coordinators had not journaled when they were replaced.
 func (n *Node) LostLeases() int64 { return n.lostLeases.Load() }
 
 // endingCoordinator returns the queue's coordinator if it is writing its last page.
-func (s *Manager) endingCoordinator(queue domain.QueueID) *Coordinator {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ending[queue]
+func (m *Manager) endingCoordinator(queue domain.QueueID) *Coordinator {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.ending[queue]
 }
 
 func (n *Node) isHandingOver(project tenancy.ProjectID, queue domain.QueueID) bool {
-	s := n.managerOfProject(project)
-	return s != nil && s.endingCoordinator(queue) != nil
+	m := n.managerOfProject(project)
+	return m != nil && m.endingCoordinator(queue) != nil
 }
 
 // awaitHandover waits until the queue's previous coordinator on this node has written its last page.
-func (s *Manager) awaitHandover(ctx context.Context, queue domain.QueueID) error {
-	h := s.endingCoordinator(queue)
-	if h == nil {
+func (m *Manager) awaitHandover(ctx context.Context, queue domain.QueueID) error {
+	c := m.endingCoordinator(queue)
+	if c == nil {
 		return nil
 	}
 	select {
-	case <-h.writerDone:
+	case <-c.writerDone:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
@@ -194,15 +194,15 @@ func (s *Manager) awaitHandover(ctx context.Context, queue domain.QueueID) error
 }
 
 // awaitAllEnded waits until all coordinators of a stopping project have ended, for at most one write and the last one.
-func (s *Manager) awaitAllEnded(ctx context.Context) {
+func (m *Manager) awaitAllEnded(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout+jsclient.AttemptFor)
 	defer cancel()
-	s.mu.Lock()
-	coordinators := slices.AppendSeq(slices.Collect(maps.Values(s.all)), maps.Values(s.ending))
-	s.mu.Unlock()
-	for _, h := range coordinators {
+	m.mu.Lock()
+	coordinators := slices.AppendSeq(slices.Collect(maps.Values(m.all)), maps.Values(m.ending))
+	m.mu.Unlock()
+	for _, c := range coordinators {
 		select {
-		case <-h.writerDone:
+		case <-c.writerDone:
 		case <-ctx.Done():
 		}
 	}

@@ -15,18 +15,18 @@ func holdLease(t *testing.T, s testNode) (inFlight receivedBatch, release func()
 	t.Helper()
 	s.send(t, "settled", "held", "free")
 	s.settle(t, s.consume(t, 1, 5*time.Second), 0)
-	h := s.CoordinatorOf(s.q.Ref.Queue)
-	release = h.blockWriter(t)
-	h.mu.Lock()
-	h.lastWrite = time.Now().Add(time.Hour) // keeps the window for asynchronous leases open
-	h.mu.Unlock()
+	c := s.CoordinatorOf(s.q.Ref.Queue)
+	release = c.blockWriter(t)
+	c.mu.Lock()
+	c.lastWrite = time.Now().Add(time.Hour) // keeps the window for asynchronous leases open
+	c.mu.Unlock()
 	return s.consume(t, 1, 5*time.Second), release
 }
 
 func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 	t.Parallel()
 	handOverIf := func(s testNode) { s.CoordinatorOf(s.q.Ref.Queue).handOverIf(func(*Coordinator) bool { return true }) }
-	for name, c := range map[string]struct {
+	for name, tc := range map[string]struct {
 		start    func(testNode)
 		sameNode bool
 	}{
@@ -37,19 +37,19 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, next := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-			if c.sameNode {
+			if tc.sameNode {
 				next = a
 			}
 			inFlight, release := holdLease(t, a)
-			h := a.CoordinatorOf(a.q.Ref.Queue)
-			c.start(a)
+			c := a.CoordinatorOf(a.q.Ref.Queue)
+			tc.start(a)
 			// The poll arrives while the lease is unsaved. It must not cause a takeover.
 			polled := make(chan receivedBatch, 1)
 			go func() { polled <- next.consume(t, 10, 5*time.Second) }()
 			enginetest.Wait(t, func() string {
-				h.mu.Lock()
-				defer h.mu.Unlock()
-				if g := h.group(a.group); g.buffer(domain.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				if g := c.group(a.group); g.buffer(domain.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
 					return "the poll has not arrived"
 				}
 				return ""
@@ -58,9 +58,9 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 			if got := fmt.Sprint((<-polled).bodies()); got != "[free]" {
 				t.Errorf("received %s while a client held %v", got, inFlight.bodies())
 			}
-			<-h.writerDone
+			<-c.writerDone
 			next.settle(t, inFlight, 0)
-			if lost := a.n.LostLeases(); lost != 0 {
+			if lost := a.node.LostLeases(); lost != 0 {
 				t.Errorf("lost %d leases", lost)
 			}
 		})
@@ -84,13 +84,13 @@ func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 			seen[body] = true
 		}
 		if i%4 == 3 {
-			for _, h := range append(a.n.AllCoordinators(), b.n.AllCoordinators()...) {
-				h.handOverIf(func(*Coordinator) bool { return true })
-				<-h.base.Done()
+			for _, c := range append(a.node.AllCoordinators(), b.node.AllCoordinators()...) {
+				c.handOverIf(func(*Coordinator) bool { return true })
+				<-c.base.Done()
 			}
 		}
 	}
-	if lost := a.n.LostLeases() + b.n.LostLeases(); lost != 0 {
+	if lost := a.node.LostLeases() + b.node.LostLeases(); lost != 0 {
 		t.Errorf("lost %d leases", lost)
 	}
 }
@@ -99,11 +99,11 @@ func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	_, release := holdLease(t, a)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	b.takeOver(t)
 	release()
-	<-h.writerDone
-	if lost := a.n.LostLeases(); lost != 1 {
+	<-c.writerDone
+	if lost := a.node.LostLeases(); lost != 1 {
 		t.Errorf("counted %d lost leases, want 1", lost)
 	}
 }

@@ -23,8 +23,8 @@ func (s testNode) journalEnd(t *testing.T) journal.Page {
 }
 
 // makeQuiet puts the coordinator into the state that it has after a long time without messages.
-func (h *Coordinator) makeQuiet() {
-	h.locked(func() { h.lastWrite, h.space.floorRaised = time.Time{}, time.Time{} })
+func (c *Coordinator) makeQuiet() {
+	c.locked(func() { c.lastWrite, c.space.floorRaised = time.Time{}, time.Time{} })
 }
 
 // A starved machine can miss recordWait, so each case repeats until one message takes the intended path.
@@ -36,7 +36,7 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for name, c := range map[string]struct {
+	for name, tc := range map[string]struct {
 		mode   domain.Mode
 		groups int
 		settle func(testNode, *testing.T, receivedBatch, ...int)
@@ -48,28 +48,28 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, other := twoNodes(t, domain.NewQueue{Mode: c.mode, Keep: domain.KeepUnread})
+			a, other := twoNodes(t, domain.NewQueue{Mode: tc.mode, Keep: domain.KeepUnread})
 			groups := []testNode{a}
-			if c.groups == 2 {
+			if tc.groups == 2 {
 				groups = append(groups, a.addGroup(t))
 			}
 			a.takeOver(t)
-			h := a.CoordinatorOf(a.q.Ref.Queue)
+			c := a.CoordinatorOf(a.q.Ref.Queue)
 			enginetest.Wait(t, func() string {
 				before := a.journalEnd(t).Number
 				a.send(t, "message")
 				var seq uint64
 				for _, g := range groups {
-					if e := h.RetainedRange(); seq > 0 && e.Removed >= seq {
+					if retained := c.RetainedRange(); seq > 0 && retained.Removed >= seq {
 						t.Fatalf("message %d was removed before the last group received it", seq)
 					}
-					h.makeQuiet()
+					c.makeQuiet()
 					got := g.consume(t, 1, 5*time.Second)
-					c.settle(g, t, got, 0)
+					tc.settle(g, t, got, 0)
 					seq = got.Messages[0].Seq
 				}
 				last := other.journalEnd(t)
-				if pages := last.Number - before; pages != uint64(2*c.groups) || last.RetainedRange.Removed != seq {
+				if pages := last.Number - before; pages != uint64(2*tc.groups) || last.RetainedRange.Removed != seq {
 					return fmt.Sprintf("message %d took %d pages, and the last has the extent %+v", seq, pages, last.RetainedRange)
 				}
 				return ""
@@ -93,7 +93,7 @@ func TestRemovalBeforeWriteSparesGroupMissingFromCachedRecord(t *testing.T) {
 func TestPurgesScaleWithFreedBytes(t *testing.T) {
 	t.Parallel()
 	const window = 100 * time.Millisecond // the shortest that JetStream allows
-	for name, c := range map[string]struct {
+	for name, tc := range map[string]struct {
 		size           int
 		sinceLastPurge time.Duration
 		purges         bool
@@ -106,7 +106,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			t.Parallel()
 			a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			// Send first: a publish that is retried after the short deduplication window would be stored twice.
-			body := strings.Repeat("x", c.size)
+			body := strings.Repeat("x", tc.size)
 			a.send(t, body, body)
 			info, err := a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
 			if err == nil {
@@ -117,28 +117,28 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.takeOver(t)
-			h := a.CoordinatorOf(a.q.Ref.Queue)
-			state := &h.space.remover
-			h.locked(func() {
-				h.space.running = true // the test runs the purges instead of the rounds
-				h.removeThrough(2, groupstate.Skipped)
+			c := a.CoordinatorOf(a.q.Ref.Queue)
+			state := &c.space.remover
+			c.locked(func() {
+				c.space.running = true // the test runs the purges instead of the rounds
+				c.removeThrough(2, groupstate.Skipped)
 			})
-			state.lastPurge, state.removals.old = time.Now().Add(-c.sinceLastPurge), 2
+			state.lastPurge, state.removals.old = time.Now().Add(-tc.sinceLastPurge), 2
 			enginetest.Wait(t, func() string {
 				if info, err := a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil); err != nil || time.Since(info.State.LastTime) < 2*window {
 					return fmt.Sprint("the messages are within the window: ", err)
 				}
 				return ""
 			})
-			if err := h.purgeRemoved(t.Context()); err != nil {
+			if err := c.purgeRemoved(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			info, err = a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
-			if purged := info.State.Msgs == 0; err != nil || purged != c.purges {
+			if purged := info.State.Msgs == 0; err != nil || purged != tc.purges {
 				t.Errorf("the stream has %d messages: %v", info.State.Msgs, err)
 			}
-			if h.hasPendingWork() == c.purges {
-				t.Errorf("the coordinator has pending work: %t", c.purges)
+			if c.hasPendingWork() == tc.purges {
+				t.Errorf("the coordinator has pending work: %t", tc.purges)
 			}
 		})
 	}

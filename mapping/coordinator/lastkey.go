@@ -92,29 +92,29 @@ func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
 }
 
 // OnMessage processes JetStream's announcement of a message at a local coordinator. queue is the queue's token in subjects.
-func (s *Manager) OnMessage(queue string, header nats.Header) {
+func (m *Manager) OnMessage(queue string, header nats.Header) {
 	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil || len(queue) != 32 {
-		s.WakeCoordinator(queue)
+		m.WakeCoordinator(queue)
 		return
 	}
-	if h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue))); h != nil {
-		defer h.contain()
-		h.locked(func() {
-			if seq >= h.lastKey.last() {
-				h.lastKey.checked = time.Now()
+	if c := m.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue))); c != nil {
+		defer c.contain()
+		c.locked(func() {
+			if seq >= c.lastKey.last() {
+				c.lastKey.checked = time.Now()
 			}
-			h.lastKey.note(seq, schema.GroupKeyHash(jsclient.Message{Header: header}))
+			c.lastKey.note(seq, schema.GroupKeyHash(jsclient.Message{Header: header}))
 		})
-		h.announce(seq)
+		c.announce(seq)
 	}
 }
 
 // canSkipScan reports whether a group state without deliverable messages should stop reading, because the unread messages are
-// mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
-func (h *Coordinator) canSkipScan(v *readBuffer, now time.Time) bool {
-	k, from := &h.lastKey, v.ReadFrom()
-	if v.kind != domain.Live || len(k.Ranges) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
+// mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds Coordinator.mu.
+func (c *Coordinator) canSkipScan(buf *readBuffer, now time.Time) bool {
+	k, from := &c.lastKey, buf.ReadFrom()
+	if buf.kind != domain.Live || len(k.Ranges) == 0 || from <= k.After || !buf.hasEnoughAhead() || !buf.KeyWaits(k.Key) {
 		return false
 	}
 	known := k.Ranges.Count(from)
@@ -125,50 +125,50 @@ func (h *Coordinator) canSkipScan(v *readBuffer, now time.Time) bool {
 	if unknown > 0 && !k.reading {
 		k.reading = true
 		gap := k.firstUnknown(from)
-		h.spawn(func() { h.readKeys(gap) })
+		c.spawn(func() { c.readKeys(gap) })
 	}
 	if now.Sub(k.checked) >= recheck {
 		k.checked = now
 		last := k.last()
-		h.spawn(func() { h.checkLastKey(last) })
+		c.spawn(func() { c.checkLastKey(last) })
 	}
 	return true
 }
 
 // readKeys reads messages whose announcements were lost, or reached no coordinator. If that fails, the groups scan.
-func (h *Coordinator) readKeys(from uint64) {
-	ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
+func (c *Coordinator) readKeys(from uint64) {
+	ctx, cancel := context.WithTimeout(c.base, jsclient.FailoverTimeout)
 	defer cancel()
-	read, _ := h.s.Store.Account.ScanToEnd(ctx, schema.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
-	h.locked(func() {
-		k := &h.lastKey
+	read, _ := c.store.Account.ScanToEnd(ctx, schema.StreamName(c.Queue.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
+	c.locked(func() {
+		k := &c.lastKey
 		if k.recordAll(read); !k.Ranges.Has(from) {
 			k.discardThrough(from)
 		}
 		k.reading = false
 	})
-	h.newMessages()
+	c.newMessages()
 }
 
 // checkLastKey looks for messages after the last known one. If their announcements were lost, no gap would show it.
-func (h *Coordinator) checkLastKey(known uint64) {
-	ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
+func (c *Coordinator) checkLastKey(known uint64) {
+	ctx, cancel := context.WithTimeout(c.base, jsclient.FailoverTimeout)
 	defer cancel()
-	stream := schema.StreamName(h.Q.Ref.Queue)
-	info, err := h.s.Store.Account.Info(ctx, stream, nil)
+	stream := schema.StreamName(c.Queue.Ref.Queue)
+	info, err := c.store.Account.Info(ctx, stream, nil)
 	if err == nil && info.State.LastSeq <= known {
 		return
 	}
 	var last jsclient.Message
 	if err == nil {
-		last, err = h.s.Store.Account.Get(ctx, stream, info.State.LastSeq)
+		last, err = c.store.Account.Get(ctx, stream, info.State.LastSeq)
 	}
-	h.locked(func() {
-		if k := &h.lastKey; err == nil {
+	c.locked(func() {
+		if k := &c.lastKey; err == nil {
 			k.note(last.Seq, schema.GroupKeyHash(last))
 		} else {
 			k.discardThrough(known)
 		}
 	})
-	h.newMessages()
+	c.newMessages()
 }

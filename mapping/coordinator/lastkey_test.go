@@ -59,9 +59,9 @@ func (s testNode) pollWithoutScan(t *testing.T, key string) {
 			t.Errorf("message %d was received", got.Messages[0].Seq)
 		}
 	}
-	s.withLine(func(v *readBuffer) {
-		if v.ReadFrom() > 3*readAhead {
-			t.Errorf("with the key %q the coordinator has read %d messages", key, v.ReadFrom()-1)
+	s.withLine(func(buf *readBuffer) {
+		if buf.ReadFrom() > 3*readAhead {
+			t.Errorf("with the key %q the coordinator has read %d messages", key, buf.ReadFrom()-1)
 		}
 	})
 }
@@ -107,8 +107,8 @@ func TestSuccessorDoesNotRepeatScan(t *testing.T) {
 	inFlight := a.await(t, 1)
 	enginetest.Wait(t, func() (problem string) {
 		a.consume(t, 1, 100*time.Millisecond)
-		a.withLine(func(v *readBuffer) {
-			if v.ReadFrom() <= announcedBacklog {
+		a.withLine(func(buf *readBuffer) {
+			if buf.ReadFrom() <= announcedBacklog {
 				problem = "the first coordinator has not searched all"
 			}
 		})

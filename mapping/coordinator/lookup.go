@@ -34,114 +34,114 @@ func (l *coordinatorLookup) cachedNode() string {
 
 // locate returns the queue's coordinator if it is on this node, and otherwise the name of its node. If there is none, this
 // node takes over, unless ctx is idle.Passive and the queue is hibernated.
-func (s *Manager) locate(ctx context.Context, q *store.Queue) (*Coordinator, string, error) {
-	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
-		return h, "", nil
+func (m *Manager) locate(ctx context.Context, q *store.Queue) (*Coordinator, string, error) {
+	if c := m.CoordinatorOf(q.Ref.Queue); c != nil {
+		return c, "", nil
 	}
-	l := s.lookupOf(q.Ref.Queue)
+	l := m.lookupOf(q.Ref.Queue)
 	if err := l.turn.Take(ctx); err != nil {
 		return nil, "", err
 	}
 	defer l.turn.End()
-	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
-		return h, "", nil
+	if c := m.CoordinatorOf(q.Ref.Queue); c != nil {
+		return c, "", nil
 	}
-	if err := s.awaitHandover(ctx, q.Ref.Queue); err != nil {
+	if err := m.awaitHandover(ctx, q.Ref.Queue); err != nil {
 		return nil, "", err
 	}
-	if node := l.cachedNode(); s.n.peers != nil && node != "" {
+	if node := l.cachedNode(); m.node.peers != nil && node != "" {
 		return nil, node, nil
 	}
-	last, seq, err := s.lastPage(ctx, q.Ref.Queue)
+	last, seq, err := m.lastPage(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, "", err
 	}
-	if node := last.Node(); s.n.isPeer(node) && s.n.peers.Coordinates(ctx, node, q.Ref) {
+	if node := last.Node(); m.node.isPeer(node) && m.node.peers.Coordinates(ctx, node, q.Ref) {
 		l.node.Store(node)
 		return nil, node, nil
 	}
-	if s.frozen() {
+	if m.frozen() {
 		return nil, "", ErrFrozen
 	}
-	if s.Store.Base.Err() != nil {
+	if m.Store.Base.Err() != nil {
 		return nil, "", ErrStopping
 	}
-	if s.n.clockWrong.Load() {
+	if m.node.clockWrong.Load() {
 		return nil, "", errClockWrong
 	}
 	if until := l.yieldsUntil.Load(); until != nil && time.Now().Before(*until) {
 		return nil, "", peer.ErrElsewhere
 	}
-	if err := s.checkRestart(q.Ref.Queue); err != nil {
+	if err := m.checkRestart(q.Ref.Queue); err != nil {
 		return nil, "", err
 	}
 	if idle.IsPassive(ctx) {
-		if err := s.checkActive(ctx, q); err != nil {
+		if err := m.checkActive(ctx, q); err != nil {
 			return nil, "", err
 		}
 	}
 	l.takingOver.Store(true)
 	defer l.takingOver.Store(false)
-	h, err := s.openCoordinator(ctx, q, last, seq)
+	c, err := m.openCoordinator(ctx, q, last, seq)
 	if err == nil {
-		err = s.register(h)
+		err = m.register(c)
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	return h, "", nil
+	return c, "", nil
 }
 
-func (s *Manager) lastPage(ctx context.Context, queue domain.QueueID) (journal.Page, uint64, error) {
-	return journal.LastPage(ctx, s.Store, queue)
+func (m *Manager) lastPage(ctx context.Context, queue domain.QueueID) (journal.Page, uint64, error) {
+	return journal.LastPage(ctx, m.Store, queue)
 }
 
 // register makes a coordinator visible to requests. It rejects one that has ended, because nothing would unregister it.
-func (s *Manager) register(h *Coordinator) error {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil {
-		return h.endedBy
+func (m *Manager) register(c *Coordinator) error {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil {
+		return c.endedBy
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all[h.Q.Ref.Queue] = h
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.all[c.Queue.Ref.Queue] = c
 	return nil
 }
 
-func (s *Manager) lookupOf(id domain.QueueID) *coordinatorLookup {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.lookups[id]
+func (m *Manager) lookupOf(id domain.QueueID) *coordinatorLookup {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.lookups[id]
 	if l == nil {
 		l = &coordinatorLookup{}
-		s.lookups[id] = l
+		m.lookups[id] = l
 	}
 	return l
 }
 
 // CoordinatorOf returns the queue's coordinator, or nil if it is not on this node.
-func (s *Manager) CoordinatorOf(id domain.QueueID) *Coordinator {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.all[id]
+func (m *Manager) CoordinatorOf(id domain.QueueID) *Coordinator {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.all[id]
 }
 
 func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *Coordinator {
-	if s := n.managerOfProject(project); s != nil {
-		return s.CoordinatorOf(queue)
+	if m := n.managerOfProject(project); m != nil {
+		return m.CoordinatorOf(queue)
 	}
 	return nil
 }
 
 func (n *Node) isOpening(project tenancy.ProjectID, queue domain.QueueID) bool {
-	s := n.managerOfProject(project)
-	if s == nil {
+	m := n.managerOfProject(project)
+	if m == nil {
 		return false
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.lookups[queue]
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.lookups[queue]
 	return l != nil && l.takingOver.Load()
 }
 

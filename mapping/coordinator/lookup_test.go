@@ -20,10 +20,10 @@ func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 	b.consume(t, 1, 0) // the nodes can now reach each other
 	q := &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.Store.ID, Queue: domain.NewQueueID()}}}
 	search := b.lookupOf(q.Ref.Queue)
-	search.node.Store(a.n.Name())
+	search.node.Store(a.node.Name())
 	for _, takesOver := range []bool{true, false} {
 		a.lookupOf(q.Ref.Queue).takingOver.Store(takesOver)
-		_, err := callNode(t.Context(), b.Manager, q, a.n.Name(), MethodDelay, delay.Notice{}, "once")
+		_, err := callNode(t.Context(), b.Manager, q, a.node.Name(), MethodDelay, delay.Notice{}, "once")
 		if kept := search.cachedNode() != ""; !errors.Is(err, peer.ErrNotApplied) || kept != takesOver {
 			t.Errorf("a coordinator opens: %t; its node is asked next: %t, %v", takesOver, kept, err)
 		}

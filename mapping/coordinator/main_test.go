@@ -49,41 +49,41 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 		}
 		node := storetest.Node{Accounts: cluster.AccountsVia(i), Tenant: enginetest.NewProject(), Nodes: len(both)}
 		host := store.NewHost(store.Environment{Projects: node, Cluster: node, Capacity: node}, node)
-		s := New(n, store.New(base, host, p.ID, slog.New(slog.NewTextHandler(t.Output(), nil))))
-		if err := s.Store.Connect(t.Context()); err != nil {
+		m := New(n, store.New(base, host, p.ID, slog.New(slog.NewTextHandler(t.Output(), nil))))
+		if err := m.Store.Connect(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		s.Open()
+		m.Open()
 		t.Cleanup(func() {
 			stop()
-			s.end()
+			m.end()
 			n.Disconnect()
 		})
 		if i == 0 {
-			if err := s.Store.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
+			if err := m.Store.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 				t.Fatal(err)
 			}
 		}
-		known, err := s.Store.Queue(t.Context(), id)
+		known, err := m.Store.Queue(t.Context(), id)
 		if err == nil && i == 0 {
-			_, err = s.Store.Change(t.Context(), known, func(r *schema.Record) error {
+			_, err = m.Store.Change(t.Context(), known, func(r *schema.Record) error {
 				return r.AddGroupsWithin([]schema.Group{group}, tenancy.Limits{GroupsPerQueue: 1})
 			})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		both[i] = testNode{s, known, group.ID, control}
+		both[i] = testNode{m, known, group.ID, control}
 	}
 	return both[0], both[1]
 }
 
 // end shuts the project down on this node.
-func (s *Manager) end() {
-	s.Store.Stop(ErrStopping)
-	s.Close()
-	s.Store.Finish()
-	s.Store.Account.Conn.Close()
+func (m *Manager) end() {
+	m.Store.Stop(ErrStopping)
+	m.Close()
+	m.Store.Finish()
+	m.Store.Account.Conn.Close()
 }
 
 func (s testNode) send(t *testing.T, bodies ...string) {
@@ -126,11 +126,11 @@ func (g receivedBatch) bodies() (all []string) {
 // settle acknowledges messages of a batch by index.
 func (s testNode) settle(t *testing.T, g receivedBatch, indexes ...int) {
 	t.Helper()
-	w := SettleRequest{Group: s.group, Kind: domain.Live}
+	request := SettleRequest{Group: s.group, Kind: domain.Live}
 	for _, i := range indexes {
-		w.All = append(w.All, Delivery{Batch: g.batch, Index: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
+		request.All = append(request.All, Delivery{Batch: g.batch, Index: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
 	}
-	if out, err := Call(t.Context(), s.Manager, s.q, MethodSettle, w); err != nil || out.Settled != len(indexes) {
+	if out, err := Call(t.Context(), s.Manager, s.q, MethodSettle, request); err != nil || out.Settled != len(indexes) {
 		t.Errorf("settle %v of %v: %+v, %v", indexes, g.bodies(), out, err)
 	}
 }

@@ -22,7 +22,7 @@ import (
 // Manager holds the coordinators of one project's queues on this node.
 type Manager struct {
 	Store *store.Project
-	n     *Node
+	node  *Node
 
 	confirmer deliveryConfirmer
 	restarts  panics.Backoff // by queue ID; see checkRestart
@@ -47,88 +47,88 @@ type Manager struct {
 }
 
 func New(n *Node, p *store.Project) *Manager {
-	s := &Manager{Store: p, n: n, all: make(map[domain.QueueID]*Coordinator), lookups: make(map[domain.QueueID]*coordinatorLookup)}
-	s.ending = make(map[domain.QueueID]*Coordinator)
-	s.Store.Dropped = s.queueDropped
-	s.confirmer.s = s
-	s.ensureCoordinator, s.reportTargets = s.startIfNeeded, s.ReportTargets
-	s.slots = forward.NewSlots(n.forwarding, p.Memory)
-	s.creating = n.creating.Share()
-	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)
-	s.rendering = semaphore.NewWeighted(cores.Share(2))
-	return s
+	m := &Manager{Store: p, node: n, all: make(map[domain.QueueID]*Coordinator), lookups: make(map[domain.QueueID]*coordinatorLookup)}
+	m.ending = make(map[domain.QueueID]*Coordinator)
+	m.Store.Dropped = m.queueDropped
+	m.confirmer.manager = m
+	m.ensureCoordinator, m.reportTargets = m.startIfNeeded, m.ReportTargets
+	m.slots = forward.NewSlots(n.forwarding, p.Memory)
+	m.creating = n.creating.Share()
+	m.deadLettering = semaphore.NewWeighted(deadLetterBytes)
+	m.rendering = semaphore.NewWeighted(cores.Share(2))
+	return m
 }
 
 // Open accepts requests from other nodes. The project must be connected.
-func (s *Manager) Open() {
-	if previous := s.n.managerOfProject(s.Store.ID); previous != nil && previous != s {
-		previous.awaitAllEnded(s.Store.Base) // an evicted session may still be closing
+func (m *Manager) Open() {
+	if previous := m.node.managerOfProject(m.Store.ID); previous != nil && previous != m {
+		previous.awaitAllEnded(m.Store.Base) // an evicted session may still be closing
 	}
-	s.n.mu.Lock()
-	defer s.n.mu.Unlock()
-	s.n.projects[s.Store.ID] = s
+	m.node.mu.Lock()
+	defer m.node.mu.Unlock()
+	m.node.projects[m.Store.ID] = m
 }
 
 // Close stops accepting them, and sends the pending delivery confirmations. The coordinators end with the project, and Close
 // waits for their last writes, so that no other node takes over before those.
-func (s *Manager) Close() {
-	if s.Store.Base.Err() != nil {
-		s.awaitAllEnded(context.Background())
+func (m *Manager) Close() {
+	if m.Store.Base.Err() != nil {
+		m.awaitAllEnded(context.Background())
 	}
-	s.n.mu.Lock()
-	if s.n.projects[s.Store.ID] == s {
-		delete(s.n.projects, s.Store.ID)
+	m.node.mu.Lock()
+	if m.node.projects[m.Store.ID] == m {
+		delete(m.node.projects, m.Store.ID)
 	}
-	s.n.mu.Unlock()
-	soon, cancel := context.WithTimeout(context.WithoutCancel(s.Store.Base), drainFor)
+	m.node.mu.Unlock()
+	soon, cancel := context.WithTimeout(context.WithoutCancel(m.Store.Base), drainFor)
 	defer cancel()
-	s.confirmer.confirmAll(soon)
+	m.confirmer.confirmAll(soon)
 }
 
 // drainFor limits how long Close sends confirmations.
 const drainFor = 2 * time.Second
 
 // queueDropped stops the coordinator of a deleted queue, if it is on this node.
-func (s *Manager) queueDropped(id domain.QueueID) {
-	s.mu.Lock()
-	h := s.all[id]
-	delete(s.lookups, id)
-	s.mu.Unlock()
-	if h != nil {
-		h.spawn(func() { h.end(errQueueDeleted) })
+func (m *Manager) queueDropped(id domain.QueueID) {
+	m.mu.Lock()
+	c := m.all[id]
+	delete(m.lookups, id)
+	m.mu.Unlock()
+	if c != nil {
+		c.spawn(func() { c.end(errQueueDeleted) })
 	}
 }
 
 // WakeCoordinator makes a queue's coordinator read new messages, if it is on this node. key is the queue's token in subjects.
-func (s *Manager) WakeCoordinator(key string) {
+func (m *Manager) WakeCoordinator(key string) {
 	if len(key) != 32 {
 		return
 	}
-	if h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(key))); h != nil {
-		h.newMessages()
+	if c := m.CoordinatorOf(domain.QueueID(schema.Hyphenate(key))); c != nil {
+		c.newMessages()
 	}
 }
 
 // WakeGroup makes a group at a local coordinator read new dead letters or redriven messages. queue and group are subject tokens.
-func (s *Manager) WakeGroup(queue, group string, kind domain.Kind) {
+func (m *Manager) WakeGroup(queue, group string, kind domain.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
 	}
-	h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue)))
-	if h == nil {
+	c := m.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue)))
+	if c == nil {
 		return
 	}
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	if g := h.groups[domain.GroupID("g-"+schema.Hyphenate(group))]; g != nil {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	if g := c.groups[domain.GroupID("g-"+schema.Hyphenate(group))]; g != nil {
 		g.newMessages(kind)
 	}
 }
 
-func (h *Coordinator) StreamName() string { return h.s.Store.PresentStream(h.Q.Ref.Queue) }
+func (c *Coordinator) StreamName() string { return c.store.PresentStream(c.Queue.Ref.Queue) }
 
 // Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
-func (s *Manager) Busy() bool {
-	return slices.ContainsFunc(s.coordinators(), (*Coordinator).hasPendingWork)
+func (m *Manager) Busy() bool {
+	return slices.ContainsFunc(m.coordinators(), (*Coordinator).hasPendingWork)
 }

@@ -16,22 +16,22 @@ import (
 // Dead letters, redrives and due messages are not checked, because their messages are already accepted.
 
 // AdmitBytes fails with quota.ErrQueueFull unless the queue has room for size more bytes. The caller calls settle after its write.
-func (s *Manager) AdmitBytes(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
-	return s.admit(ctx, q, quota.QueueWrite{Bytes: size})
+func (m *Manager) AdmitBytes(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
+	return m.admit(ctx, q, quota.QueueWrite{Bytes: size})
 }
 
 // AdmitCopies is AdmitBytes for a target's batch, which may be larger than the limit.
-func (s *Manager) AdmitCopies(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
-	return s.admit(ctx, q, quota.QueueWrite{Bytes: size, Indivisible: true})
+func (m *Manager) AdmitCopies(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
+	return m.admit(ctx, q, quota.QueueWrite{Bytes: size, Indivisible: true})
 }
 
-func (s *Manager) admit(ctx context.Context, q *store.Queue, w quota.QueueWrite) (settle func(), err error) {
-	w.Limit, err = s.Store.MaxBytes(ctx, q)
+func (m *Manager) admit(ctx context.Context, q *store.Queue, w quota.QueueWrite) (settle func(), err error) {
+	w.Limit, err = m.Store.MaxBytes(ctx, q)
 	if err != nil || w.Limit == 0 {
 		return func() {}, err
 	}
-	w.Nodes = s.Store.Host.Cluster.NodeCount()
-	settle, err = s.lookupOf(q.Ref.Queue).usage.Admit(ctx, queueStorage{s.Store.Account, s, q}, w)
+	w.Nodes = m.Store.Host.Cluster.NodeCount()
+	settle, err = m.lookupOf(q.Ref.Queue).usage.Admit(ctx, queueStorage{m.Store.Account, m, q}, w)
 	return settle, store.ToError(err)
 }
 

@@ -44,12 +44,12 @@ type groupMemory struct {
 	ended bool  // nothing may be charged any more
 }
 
-// chargeState updates the group's charge, and the capacity of its group states. The caller holds h.mu.
+// chargeState updates the group's charge, and the capacity of its group states. The caller holds Coordinator.mu.
 func (g *servedGroup) chargeState() {
 	if g.memory.ended {
 		return
 	}
-	bytes := int64(groupCost + coordinatorCost/max(len(g.h.groups), 1))
+	bytes := int64(groupCost + coordinatorCost/max(len(g.coord.groups), 1))
 	if g.forwarder != nil {
 		bytes += forwarderCost
 	}
@@ -66,64 +66,64 @@ func (g *servedGroup) chargeState() {
 			bytes += int64(len(name) + len(value))
 		}
 	}
-	for _, v := range g.buffers {
-		bytes += v.Footprint()
+	for _, buf := range g.buffers {
+		bytes += buf.Footprint()
 	}
-	g.h.s.Store.Memory.Set(tenancy.MemoryGroups, &g.memory.state, bytes)
-	for _, v := range g.buffers {
-		v.SetCapacity(v.allowedCapacity())
+	g.coord.store.Memory.Set(tenancy.MemoryGroups, &g.memory.state, bytes)
+	for _, buf := range g.buffers {
+		buf.SetCapacity(buf.allowedCapacity())
 	}
 }
 
-// releaseState ends the group's charge. The caller holds h.mu.
+// releaseState ends the group's charge. The caller holds Coordinator.mu.
 func (g *servedGroup) releaseState() {
-	g.h.s.Store.Memory.Set(tenancy.MemoryGroups, &g.memory.state, 0)
+	g.coord.store.Memory.Set(tenancy.MemoryGroups, &g.memory.state, 0)
 	g.memory.ended = true
 }
 
 // allowedCapacity gives a group state half of what the project's other groups leave, so busy groups converge on equal shares.
-func (v *readBuffer) allowedCapacity() int {
-	account := v.g.h.s.Store.Memory
-	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
+func (buf *readBuffer) allowedCapacity() int {
+	account := buf.group.coord.store.Memory
+	bytes := (account.Free(tenancy.MemoryGroups)+buf.group.memory.state)/2 - buf.ReasonBytes()
 	room := int(min(bytes/groupstate.EntryCost, groupstate.MaxKnown))
 	least := minCapacity
 	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
 		least = readAhead
 	}
 	if account.UnderPressure() {
-		room = min(room, v.Pinned()+max(room/pressureDivisor, least))
+		room = min(room, buf.Pinned()+max(room/pressureDivisor, least))
 	}
 	return max(room, least)
 }
 
-// fitCapacity sheds the messages that a group state has read beyond its capacity. No read may be in progress. The caller holds h.mu.
-func (v *readBuffer) fitCapacity() {
+// fitCapacity sheds the messages that a group state has read beyond its capacity. No read may be in progress. The caller holds Coordinator.mu.
+func (buf *readBuffer) fitCapacity() {
 	// The margin lets the capacity vary without reads being wasted. A group state that could shed nothing is left alone until it has changed.
-	if room := v.Capacity(); v.Tracked() > room+room/4+readAhead && v.Tracked() != v.unsheddable {
-		if !v.shed(max(room-v.Pinned(), readAhead)) {
-			v.unsheddable = v.Tracked()
+	if room := buf.Capacity(); buf.Tracked() > room+room/4+readAhead && buf.Tracked() != buf.unsheddable {
+		if !buf.shed(max(room-buf.Pinned(), readAhead)) {
+			buf.unsheddable = buf.Tracked()
 		}
 	}
 }
 
-// shed is State.Shed for a group state that is being served. No read may be in progress. The caller holds h.mu.
-func (v *readBuffer) shed(keep int) bool {
-	read := v.ReadFrom() - 1
-	if !v.Shed(keep) {
+// shed is State.Shed for a group state that is being served. No read may be in progress. The caller holds Coordinator.mu.
+func (buf *readBuffer) shed(keep int) bool {
+	read := buf.ReadFrom() - 1
+	if !buf.Shed(keep) {
 		return false
 	}
-	v.recordStoredUpTo(read)
-	v.endSeen, v.shortRead, v.upTo = time.Time{}, false, 0
-	v.next, v.withoutBody = nil, nil
-	if v.refillFrom >= v.ReadFrom() {
-		v.refillFrom = 0
+	buf.recordStoredUpTo(read)
+	buf.endSeen, buf.shortRead, buf.upTo = time.Time{}, false, 0
+	buf.next, buf.withoutBody = nil, nil
+	if buf.refillFrom >= buf.ReadFrom() {
+		buf.refillFrom = 0
 	}
-	v.dropSettledBodies()
-	if f := v.g.feed; f != nil && f.v == v {
+	buf.dropSettledBodies()
+	if f := buf.group.feed; f != nil && f.buffer == buf {
 		f.detach()
 		f.gap = 0
 	}
-	v.Compact()
+	buf.Compact()
 	return true
 }
 
@@ -137,9 +137,9 @@ func (n *Node) Reclaim() {
 		n.mu.Lock()
 		projects := slices.Collect(maps.Values(n.projects))
 		n.mu.Unlock()
-		for _, s := range projects {
-			if pass%fullPassEvery == 0 || s.nearLimit() {
-				_ = failed.Do(s.Store.Log, "memory scan", string(s.Store.ID), func() error { s.reclaim(); return nil })
+		for _, m := range projects {
+			if pass%fullPassEvery == 0 || m.nearLimit() {
+				_ = failed.Do(m.Store.Log, "memory scan", string(m.Store.ID), func() error { m.reclaim(); return nil })
 			}
 		}
 	}
@@ -147,53 +147,53 @@ func (n *Node) Reclaim() {
 
 // accountOf returns nil unless the project is open on this node.
 func (n *Node) accountOf(project tenancy.ProjectID) *tenancy.MemoryAccount {
-	if s := n.managerOfProject(project); s != nil {
-		return s.Store.Memory
+	if m := n.managerOfProject(project); m != nil {
+		return m.Store.Memory
 	}
 	return nil
 }
 
-func (s *Manager) nearLimit() bool {
+func (m *Manager) nearLimit() bool {
 	return slices.ContainsFunc([]tenancy.MemoryUse{tenancy.MemoryGroups, tenancy.MemoryReadAhead, tenancy.MemoryCaches}, func(use tenancy.MemoryUse) bool {
-		return s.Store.Memory.Held(use) > s.Store.Memory.Limit(use)/2
+		return m.Store.Memory.Held(use) > m.Store.Memory.Limit(use)/2
 	})
 }
 
-func (s *Manager) reclaim() {
-	s.Store.TrimCaches()
-	for _, h := range s.coordinators() {
-		short := s.Store.Memory.Free(tenancy.MemoryGroups) < 0
-		h.reclaim(short)
-		if short || s.Store.Memory.UnderPressure() && s.Store.Memory.Throttled() {
-			h.stopIfIdle(idleTimeoutUnderPressure)
+func (m *Manager) reclaim() {
+	m.Store.TrimCaches()
+	for _, c := range m.coordinators() {
+		short := m.Store.Memory.Free(tenancy.MemoryGroups) < 0
+		c.reclaim(short)
+		if short || m.Store.Memory.UnderPressure() && m.Store.Memory.Throttled() {
+			c.stopIfIdle(idleTimeoutUnderPressure)
 		}
 	}
 }
 
 // reclaim fits the groups into their shares. If the project is short of memory, groups that are not in use keep no look-ahead.
-func (h *Coordinator) reclaim(short bool) {
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil {
+func (c *Coordinator) reclaim(short bool) {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil {
 		return
 	}
-	if h.s.Store.Memory.UnderPressure() {
-		h.recent.release(h.s.Store.Memory)
+	if c.store.Memory.UnderPressure() {
+		c.recent.release(c.store.Memory)
 	}
-	h.recent.shrink(h.s.Store.Memory, 0)
-	for _, g := range h.groups {
+	c.recent.shrink(c.store.Memory, 0)
+	for _, g := range c.groups {
 		g.chargeState()
 		polled := len(g.polls[domain.Live])+len(g.polls[domain.Dead]) > 0
-		for _, v := range g.buffers {
+		for _, buf := range g.buffers {
 			switch {
-			case v.reading:
-			case short && !polled && !v.delivered:
-				v.shed(0)
+			case buf.reading:
+			case short && !polled && !buf.delivered:
+				buf.shed(0)
 			default:
-				v.fitCapacity()
+				buf.fitCapacity()
 			}
-			v.Compact()
+			buf.Compact()
 		}
 		if g.evict(); polled { // a group state that was full may have capacity again
 			g.recheck()

@@ -14,7 +14,7 @@ import (
 type method[Q, A any] struct {
 	name string
 	// handle must not block. It may respond later, from any goroutine, and with Coordinator.mu held.
-	handle func(h *Coordinator, request Q, respond func(A, error))
+	handle func(c *Coordinator, request Q, respond func(A, error))
 	// once is set if a retry from another node must not be applied again.
 	once bool
 
@@ -44,9 +44,9 @@ var (
 	MethodReceive = method[ConsumeRequest, LeasedBatch]{
 		name: "consume", handle: whileOpen((*Coordinator).consume), retry: ConsumeRequest.retry, codec: &codec[LeasedBatch]{encodeLeasedBatch, decodeLeasedBatch},
 		poll: &pollOptions[ConsumeRequest]{
-			wait:        func(c ConsumeRequest) time.Duration { return c.Wait },
-			statusCheck: func(c ConsumeRequest) ConsumeRequest { c.Check = true; return c },
-			setSender:   func(c *ConsumeRequest, alive context.Context) { c.sender = alive },
+			wait:        func(r ConsumeRequest) time.Duration { return r.Wait },
+			statusCheck: func(r ConsumeRequest) ConsumeRequest { r.Check = true; return r },
+			setSender:   func(r *ConsumeRequest, alive context.Context) { r.sender = alive },
 		},
 	}
 	// MethodSettle acknowledges, fails or releases deliveries.
@@ -75,15 +75,15 @@ var (
 	methodReportTargets   = method[reportRequest, RouteReport]{name: "targets", handle: (*Coordinator).report}
 )
 
-// whileOpen returns a handler that calls handle with h.mu held, or rejects the request if the coordinator has ended.
+// whileOpen returns a handler that calls handle with Coordinator.mu held, or rejects the request if the coordinator has ended.
 func whileOpen[Q, A any](handle func(*Coordinator, Q, func(A, error))) func(*Coordinator, Q, func(A, error)) {
-	return func(h *Coordinator, request Q, respond func(A, error)) {
-		if err := h.lockOpen(); err != nil {
+	return func(c *Coordinator, request Q, respond func(A, error)) {
+		if err := c.lockOpen(); err != nil {
 			respond(*new(A), err)
 			return
 		}
-		defer h.unlock()
-		handle(h, request, respond)
+		defer c.unlock()
+		handle(c, request, respond)
 	}
 }
 
@@ -107,18 +107,18 @@ func indexMethods(all ...remoteMethod) map[string]remoteMethod {
 	return byName
 }
 
-func (m method[Q, A]) wireName() string { return m.name }
+func (op method[Q, A]) wireName() string { return op.name }
 
-func (m method[Q, A]) encode(a A) []byte {
-	if m.codec != nil {
-		return m.codec.encode(a)
+func (op method[Q, A]) encode(a A) []byte {
+	if op.codec != nil {
+		return op.codec.encode(a)
 	}
 	return jsclient.JSON(a)
 }
 
-func (m method[Q, A]) decode(data []byte, into *A) error {
-	if m.codec != nil {
-		return m.codec.decode(data, into)
+func (op method[Q, A]) decode(data []byte, into *A) error {
+	if op.codec != nil {
+		return op.codec.decode(data, into)
 	}
 	return json.Unmarshal(data, into)
 }

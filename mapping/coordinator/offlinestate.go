@@ -27,23 +27,23 @@ type OfflineState struct {
 }
 
 // ReadOfflineState reads the journal of a queue without a coordinator. It returns known, which may be nil, if that is still current.
-func (s *Manager) ReadOfflineState(ctx context.Context, q *store.Queue, known *OfflineState) (*OfflineState, error) {
+func (m *Manager) ReadOfflineState(ctx context.Context, q *store.Queue, known *OfflineState) (*OfflineState, error) {
 	var knownSeq uint64
 	if known != nil {
 		knownSeq = known.seq
 	}
-	pages, seq, err := journal.Read(ctx, s.Store, q.Ref.Queue, knownSeq)
+	pages, seq, err := journal.Read(ctx, m.Store, q.Ref.Queue, knownSeq)
 	if err != nil {
 		return nil, err
 	}
 	if known != nil && seq == knownSeq {
 		return known, nil
 	}
-	u := &OfflineState{Coordinator: newCoordinator(s, q), seq: seq}
-	if err := u.apply(pages); err != nil {
+	s := &OfflineState{Coordinator: newCoordinator(m, q), seq: seq}
+	if err := s.apply(pages); err != nil {
 		return nil, err
 	}
-	return u, nil
+	return s, nil
 }
 
 // keptSummaries replace the state of an OfflineState's groups.
@@ -54,39 +54,39 @@ type keptSummaries struct {
 }
 
 // Statistics returns the summaries of the record's groups. The journal must not be Outdated.
-func (u *OfflineState) Statistics(r *schema.Record, at Retained) []GroupSummary {
-	if u.kept != nil {
-		return u.kept.all
+func (s *OfflineState) Statistics(r *schema.Record, at Retained) []GroupSummary {
+	if s.kept != nil {
+		return s.kept.all
 	}
-	u.OpenTallies(r)
-	all := u.SummariesOf(at)
-	u.mu.Lock()
-	defer u.unlock()
+	s.OpenTallies(r)
+	all := s.SummariesOf(at)
+	s.mu.Lock()
+	defer s.unlock()
 	var bytes int64
-	for _, g := range u.groups {
-		for _, v := range g.buffers {
-			bytes += v.Footprint()
+	for _, g := range s.groups {
+		for _, buf := range g.buffers {
+			bytes += buf.Footprint()
 		}
 	}
 	if bytes > maxOfflineStateBytes {
-		u.kept = &keptSummaries{all, at, time.Now()}
-		clear(u.groups)
-		clear(u.changed)
+		s.kept = &keptSummaries{all, at, time.Now()}
+		clear(s.groups)
+		clear(s.changed)
 	}
 	return all
 }
 
 // Outdated reports whether Statistics needs the journal to be read again, even if the journal has not changed.
-func (u *OfflineState) Outdated(r *schema.Record, at Retained) bool {
-	k := u.kept
+func (s *OfflineState) Outdated(r *schema.Record, at Retained) bool {
+	k := s.kept
 	if k == nil {
 		return false
 	}
-	changed := func(s GroupSummary) bool {
-		return s.Redriven.Started && at.DeadFirst != k.at.DeadFirst || s.Activity.Delayed+s.Live.Out > 0 && time.Since(k.taken) > summaryTTL
+	changed := func(summary GroupSummary) bool {
+		return summary.Redriven.Started && at.DeadFirst != k.at.DeadFirst || summary.Activity.Delayed+summary.Live.Out > 0 && time.Since(k.taken) > summaryTTL
 	}
 	missing := func(g schema.Group) bool {
-		return !slices.ContainsFunc(k.all, func(s GroupSummary) bool { return s.ID == g.ID })
+		return !slices.ContainsFunc(k.all, func(summary GroupSummary) bool { return summary.ID == g.ID })
 	}
 	return at.First != k.at.First || slices.ContainsFunc(k.all, changed) || slices.ContainsFunc(r.Groups, missing)
 }

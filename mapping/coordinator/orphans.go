@@ -21,16 +21,16 @@ import (
 // A queue with pending work needs a coordinator even without requests: timeouts must expire, and delayed messages become due.
 
 // ResumeCoordinators periodically takes over orphaned queues with pending work, and reports overdue delayed messages, until ctx ends.
-func (s *Manager) ResumeCoordinators(ctx context.Context) {
-	idleAt, overdue := uint64(0), delay.OverdueScanner{Storage: delay.StorageOf(s.Store), Warn: s.Store.LimitedLog, Notify: s.notifyMover}
-	for s.awaitThaw(ctx) {
+func (m *Manager) ResumeCoordinators(ctx context.Context) {
+	idleAt, overdue := uint64(0), delay.OverdueScanner{Storage: delay.StorageOf(m.Store), Warn: m.Store.LimitedLog, Notify: m.notifyMover}
+	for m.awaitThaw(ctx) {
 		var err error
-		if idleAt, err = s.resumeOrphans(ctx, idleAt); err != nil && ctx.Err() == nil {
-			s.Store.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", store.ErrAttr(err))
+		if idleAt, err = m.resumeOrphans(ctx, idleAt); err != nil && ctx.Err() == nil {
+			m.Store.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", store.ErrAttr(err))
 		}
-		if s.Store.Delays.Load() {
+		if m.Store.Delays.Load() {
 			if err := overdue.Scan(ctx); err != nil && ctx.Err() == nil {
-				s.Store.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", store.ErrAttr(err))
+				m.Store.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", store.ErrAttr(err))
 			}
 		}
 		if !tick.Sleep(ctx, orphanScanEvery) {
@@ -42,26 +42,26 @@ func (s *Manager) ResumeCoordinators(ctx context.Context) {
 const orphanScanEvery = 20 * time.Second
 
 // resumeOrphans checks every journal's last page, unless their stream still ends at idleAt. It returns that end, or 0 if work is pending.
-func (s *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
-	if s.orphaned.Swap(false) { // a failed coordinator writes no last page
+func (m *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
+	if m.orphaned.Swap(false) { // a failed coordinator writes no last page
 		idleAt = 0
 	}
-	ids, end, err := journal.Queues(ctx, s.Store)
+	ids, end, err := journal.Queues(ctx, m.Store)
 	if err != nil || end == idleAt {
 		return idleAt, err
 	}
-	pending, err := journal.WithPendingWork(ctx, s.Store, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return s.CoordinatorOf(id) != nil }))
+	pending, err := journal.WithPendingWork(ctx, m.Store, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return m.CoordinatorOf(id) != nil }))
 	idleAt = end
 	if err != nil {
 		idleAt = 0
 	}
 	for _, id := range pending {
 		idleAt = 0
-		q, err := s.Store.Queue(ctx, id)
+		q, err := m.Store.Queue(ctx, id)
 		if err != nil {
 			continue // deleted meanwhile
 		}
-		if _, _, err := s.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) && !errors.Is(err, errPanicked) {
+		if _, _, err := m.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) && !errors.Is(err, errPanicked) {
 			return 0, err
 		}
 	}
@@ -100,22 +100,22 @@ func (c *startChecks) take() (last uint64, due bool) {
 }
 
 // startIfNeeded starts a needed coordinator in the background. It only saves time: the stream's leader also checks periodically.
-func (s *Manager) startIfNeeded(id domain.QueueID, last uint64) {
-	if q, known := s.Store.KnownQueue(id); known {
+func (m *Manager) startIfNeeded(id domain.QueueID, last uint64) {
+	if q, known := m.Store.KnownQueue(id); known {
 		if r := q.CachedRecord(); r != nil && !NeedsCoordinator(q, r) {
 			return
 		}
 	}
-	c := &s.lookupOf(id).startChecks
+	c := &m.lookupOf(id).startChecks
 	if !c.add(last) {
 		return
 	}
-	s.Store.Spawn(panics.Retrying(s.Store.Base, s.Store.Log, "coordinator start", func() {
+	m.Store.Spawn(panics.Retrying(m.Store.Base, m.Store.Log, "coordinator start", func() {
 		for last, due := c.take(); due; last, due = c.take() {
-			if q, r, err := s.Store.QueueAndRecord(s.Store.Base, id); err == nil && NeedsCoordinator(q, r) {
-				_, _ = s.SyncRoutes(s.Store.Base, q, r, last)
+			if q, r, err := m.Store.QueueAndRecord(m.Store.Base, id); err == nil && NeedsCoordinator(q, r) {
+				_, _ = m.SyncRoutes(m.Store.Base, q, r, last)
 			}
-			if !tick.Sleep(s.Store.Base, startCheckEvery) {
+			if !tick.Sleep(m.Store.Base, startCheckEvery) {
 				return
 			}
 		}
@@ -124,29 +124,29 @@ func (s *Manager) startIfNeeded(id domain.QueueID, last uint64) {
 
 // removeUnsubscribed removes the messages of a topic without groups. It reads the last sequence before it confirms the
 // record, so every subscription that the record lacks was created after these messages were published.
-func (h *Coordinator) removeUnsubscribed(ctx context.Context) error {
-	if !h.Q.IsTopic() || h.hasStartedGroups() {
+func (c *Coordinator) removeUnsubscribed(ctx context.Context) error {
+	if !c.Queue.IsTopic() || c.hasStartedGroups() {
 		return nil
 	}
-	info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil)
-	if err != nil || info.State.LastSeq <= h.currentRetained().Removed {
+	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+	if err != nil || info.State.LastSeq <= c.currentRetained().Removed {
 		return err
 	}
-	r, err := h.s.Store.FreshRecord(ctx, h.Q)
+	r, err := c.store.FreshRecord(ctx, c.Queue)
 	if err == nil && len(r.Groups) == 0 {
-		r, err = h.s.Store.LatestRecord(ctx, h.Q)
+		r, err = c.store.LatestRecord(ctx, c.Queue)
 	}
 	if err != nil || len(r.Groups) > 0 {
 		return err
 	}
-	h.removeIfServing(info.State.LastSeq, groupstate.Absent)
+	c.removeIfServing(info.State.LastSeq, groupstate.Absent)
 	return nil
 }
 
-func (h *Coordinator) hasStartedGroups() bool {
-	h.mu.Lock()
-	defer h.unlock()
-	for range h.liveBuffers {
+func (c *Coordinator) hasStartedGroups() bool {
+	c.mu.Lock()
+	defer c.unlock()
+	for range c.liveBuffers {
 		return true
 	}
 	return false

@@ -43,12 +43,12 @@ func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 }
 
 // Outcomes reads the journal unless a coordinator responds, because starting one would keep the queue from hibernating.
-func (s *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
+func (m *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
-	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
+	if report := m.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
 	}
-	offline, err := s.ReadOfflineState(ctx, q, nil)
+	offline, err := m.ReadOfflineState(ctx, q, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -57,84 +57,84 @@ func (s *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record
 }
 
 // reportIfServed returns an empty report unless the queue has a coordinator.
-func (s *Manager) reportIfServed(ctx context.Context, q *store.Queue, req reportRequest) (report RouteReport) {
-	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
+func (m *Manager) reportIfServed(ctx context.Context, q *store.Queue, req reportRequest) (report RouteReport) {
+	if c := m.CoordinatorOf(q.Ref.Queue); c != nil {
 		responses := make(chan RouteReport, 1)
-		h.report(req, func(r RouteReport, _ error) { responses <- r })
+		c.report(req, func(r RouteReport, _ error) { responses <- r })
 		select {
 		case report = <-responses:
 		case <-ctx.Done():
 		}
 		return report
 	}
-	last, _, err := s.lastPage(ctx, q.Ref.Queue)
-	if node := last.Node(); err == nil && s.n.peers != nil && node != "" && !last.Ended {
-		report, _ = callNode(ctx, s, q, node, methodReportTargets, req, "")
+	last, _, err := m.lastPage(ctx, q.Ref.Queue)
+	if node := last.Node(); err == nil && m.node.peers != nil && node != "" && !last.Ended {
+		report, _ = callNode(ctx, m, q, node, methodReportTargets, req, "")
 	}
 	return report
 }
 
 // AnnounceRemoval must precede a purge or a seek that concerns the groups. A failure only makes the counts inexact, so it is logged.
-func (s *Manager) AnnounceRemoval(ctx context.Context, q *store.Queue, groups []schema.Group, r Removal) {
+func (m *Manager) AnnounceRemoval(ctx context.Context, q *store.Queue, groups []schema.Group, r Removal) {
 	if len(groups) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout/2)
 	defer cancel()
-	if _, err := Call(ctx, s, q, methodReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
-		s.Store.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", store.ErrAttr(err))
+	if _, err := Call(ctx, m, q, methodReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
+		m.Store.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", store.ErrAttr(err))
 	}
 }
 
 // report does not count as use of the coordinator, unless it announces a removal.
-func (h *Coordinator) report(req reportRequest, respond func(RouteReport, error)) {
+func (c *Coordinator) report(req reportRequest, respond func(RouteReport, error)) {
 	if req.Removal != nil {
-		h.recordRemoval(req, func(err error) { respond(RouteReport{}, err) })
+		c.recordRemoval(req, func(err error) { respond(RouteReport{}, err) })
 		return
 	}
 	if req.Groups == nil {
-		h.reportTargets(respond)
+		c.reportTargets(respond)
 		return
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	h.stopIfFenced()
-	h.openOrigins(req.Groups)
-	reply := func() { respond(RouteReport{Outcomes: h.outcomes(req)}, nil) }
-	if h.needsExpiryCount(req.Retained.First) {
-		h.countExpired(reply)
+	c.mu.Lock()
+	defer c.unlock()
+	c.stopIfFenced()
+	c.openOrigins(req.Groups)
+	reply := func() { respond(RouteReport{Outcomes: c.outcomes(req)}, nil) }
+	if c.needsExpiryCount(req.Retained.First) {
+		c.countExpired(reply)
 	} else {
 		reply()
 	}
 }
 
-func (h *Coordinator) recordRemoval(req reportRequest, done func(error)) {
-	if err := h.lockOpen(); err != nil {
+func (c *Coordinator) recordRemoval(req reportRequest, done func(error)) {
+	if err := c.lockOpen(); err != nil {
 		done(err)
 		return
 	}
-	defer h.unlock()
-	h.openOrigins(req.Groups)
+	defer c.unlock()
+	c.openOrigins(req.Groups)
 	for id := range req.Groups {
-		if g := h.groups[id]; g != nil {
-			v := g.buffer(req.Removal.Kind)
-			v.openCounters(req.Groups[id])
-			v.countRemoved(max(req.Removal.First, 1)-1, groupstate.Expired)
-			v.ExpectPurge(req.Removal.Through)
-			v.SaveCounters() // the record may be about to lose the group's origin
+		if g := c.groups[id]; g != nil {
+			buf := g.buffer(req.Removal.Kind)
+			buf.openCounters(req.Groups[id])
+			buf.countRemoved(max(req.Removal.First, 1)-1, groupstate.Expired)
+			buf.ExpectPurge(req.Removal.Through)
+			buf.SaveCounters() // the record may be about to lose the group's origin
 		}
 	}
-	h.whenJournaled(done)
+	c.whenJournaled(done)
 }
 
 // needsExpiryCount reports whether a message before first may still be acknowledged, which must not replace its expiry. Other expired
-// messages are counted when the group passes them. The caller holds h.mu.
-func (h *Coordinator) needsExpiryCount(first uint64) bool {
-	if h.base == nil || first == 0 { // an OfflineState changes nothing
+// messages are counted when the group passes them. The caller holds Coordinator.mu.
+func (c *Coordinator) needsExpiryCount(first uint64) bool {
+	if c.base == nil || first == 0 { // an OfflineState changes nothing
 		return false
 	}
-	for _, v := range h.liveBuffers {
-		if v.HasUncountedDelivery(first - 1) {
+	for _, buf := range c.liveBuffers {
+		if buf.HasUncountedDelivery(first - 1) {
 			return true
 		}
 	}
@@ -142,28 +142,28 @@ func (h *Coordinator) needsExpiryCount(first uint64) bool {
 }
 
 // countExpired queries the replicas for the queue's first sequence in the background, because one alone may be corrupt, and
-// counts the messages before it. Then it calls done with h.mu held. The caller holds h.mu.
-func (h *Coordinator) countExpired(done func()) {
-	h.spawn(func() {
-		ctx, cancel := context.WithTimeout(h.base, jsclient.AttemptFor)
+// counts the messages before it. Then it calls done with Coordinator.mu held. The caller holds Coordinator.mu.
+func (c *Coordinator) countExpired(done func()) {
+	c.spawn(func() {
+		ctx, cancel := context.WithTimeout(c.base, jsclient.AttemptFor)
 		defer cancel()
-		first, err := h.firstSeq(ctx)
-		h.mu.Lock()
-		defer h.unlock()
-		if errors.Join(err, h.endedBy) == nil && first > 0 {
-			for _, v := range h.liveBuffers {
-				v.countRemoved(first-1, groupstate.Expired)
+		first, err := c.firstSeq(ctx)
+		c.mu.Lock()
+		defer c.unlock()
+		if errors.Join(err, c.endedBy) == nil && first > 0 {
+			for _, buf := range c.liveBuffers {
+				buf.countRemoved(first-1, groupstate.Expired)
 			}
 		}
 		done()
 	})
 }
 
-// outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an OfflineState.
-func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
+// outcomes returns the counts of the requested groups. The caller holds Coordinator.mu, or is the only user of an OfflineState.
+func (c *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
 	all := make(map[domain.GroupID]domain.GroupOutcomes, len(req.Groups))
 	for id := range req.Groups {
-		g := h.groups[id]
+		g := c.groups[id]
 		if g == nil {
 			continue
 		}
@@ -176,13 +176,13 @@ func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.Grou
 	return all
 }
 
-// counters returns false if the group does not count yet. The caller holds h.mu.
+// counters returns false if the group does not count yet. The caller holds Coordinator.mu.
 func (g *servedGroup) counters(at Retained) (live groupstate.Counters, backlog uint64, redriven groupstate.Counters, ok bool) {
-	if v := g.buffers[domain.Live]; v != nil {
-		live, backlog, ok = v.Account(g.h.space.retained.firstSeq(at.First), at.Last, v.absent())
+	if buf := g.buffers[domain.Live]; buf != nil {
+		live, backlog, ok = buf.Account(g.coord.space.retained.firstSeq(at.First), at.Last, buf.absent())
 	}
-	if v := g.buffers[domain.Redriven]; v != nil {
-		redriven, _, _ = v.Account(at.DeadFirst, 0, nil)
+	if buf := g.buffers[domain.Redriven]; buf != nil {
+		redriven, _, _ = buf.Account(at.DeadFirst, 0, nil)
 	}
 	return live, backlog, redriven, ok
 }
@@ -197,7 +197,7 @@ func (t Totals) Stats() domain.OutcomeTotals {
 	return domain.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
 }
 
-// totals returns nil if the group does not count yet. The caller holds h.mu.
+// totals returns nil if the group does not count yet. The caller holds Coordinator.mu.
 func (g *servedGroup) totals(at Retained) *Totals {
 	live, _, redriven, ok := g.counters(at)
 	if !ok {
@@ -218,8 +218,8 @@ func countsOf(c groupstate.Counts) domain.OutcomeCounts {
 }
 
 // OpenTallies starts counting for the groups of the queue's record that the journal has no counts for.
-func (u *OfflineState) OpenTallies(r *schema.Record) {
-	u.mu.Lock()
-	defer u.unlock()
-	u.openOrigins(originsOf(r.Groups))
+func (s *OfflineState) OpenTallies(r *schema.Record) {
+	s.mu.Lock()
+	defer s.unlock()
+	s.openOrigins(originsOf(r.Groups))
 }

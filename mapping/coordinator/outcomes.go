@@ -26,87 +26,87 @@ func originOf(g schema.Group) origin {
 	return origin{Start: g.Start, Since: g.Since, Spare: g.DefaultStart && g.Freed == 0, Redriven: g.Redriven}
 }
 
-// openCounters starts counting unless the group state does already. The caller holds h.mu.
-func (v *readBuffer) openCounters(at origin) {
+// openCounters starts counting unless the group state does already. The caller holds Coordinator.mu.
+func (buf *readBuffer) openCounters(at origin) {
 	switch {
-	case v.kind == domain.Dead:
+	case buf.kind == domain.Dead:
 		return
-	case v.kind == domain.Redriven:
-		v.OpenSharedCounters()
+	case buf.kind == domain.Redriven:
+		buf.OpenSharedCounters()
 	case at.Start > 0:
-		v.OpenCounters(at.Start, true, at.Spare)
+		buf.OpenCounters(at.Start, true, at.Spare)
 	default:
-		v.OpenCounters(at.Since, at.Since > 0, false)
+		buf.OpenCounters(at.Since, at.Since > 0, false)
 	}
-	v.Observe(func(r groupstate.Run, o groupstate.Outcome) { v.recordOutcome(r, proof.Name(o)) })
-	v.recordFilter()
+	buf.Observe(func(r groupstate.Run, o groupstate.Outcome) { buf.recordOutcome(r, proof.Name(o)) })
+	buf.recordFilter()
 }
 
-// recordFilter records in the counters which filter decides on the messages that the group state reads from now on. The caller holds h.mu.
-func (v *readBuffer) recordFilter() {
-	if r := v.g.route.Load(); r != nil && v.kind == domain.Live {
+// recordFilter records in the counters which filter decides on the messages that the group state reads from now on. The caller holds Coordinator.mu.
+func (buf *readBuffer) recordFilter() {
+	if r := buf.group.route.Load(); r != nil && buf.kind == domain.Live {
 		// The first revision can add a filter to a group that consumers poll, but a group has its target from the start.
-		v.RecordFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
+		buf.RecordFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
 	}
 }
 
-// openOrigins starts counting for groups, including those that have never polled. The caller holds h.mu.
-func (h *Coordinator) openOrigins(groups map[domain.GroupID]origin) {
+// openOrigins starts counting for groups, including those that have never polled. The caller holds Coordinator.mu.
+func (c *Coordinator) openOrigins(groups map[domain.GroupID]origin) {
 	for id, at := range groups {
-		if _, deleted := h.deletedAt[id]; deleted {
+		if _, deleted := c.deletedAt[id]; deleted {
 			continue
 		}
-		g := h.group(id)
+		g := c.group(id)
 		if g.buffer(domain.Live).openCounters(at); at.Redriven {
 			g.buffer(domain.Redriven).openCounters(at)
 		}
 	}
 }
 
-// begin starts a group state that has not begun. The caller holds h.mu.
-func (v *readBuffer) begin(at origin) {
-	if v.Started() {
+// begin starts a group state that has not begun. The caller holds Coordinator.mu.
+func (buf *readBuffer) begin(at origin) {
+	if buf.Started() {
 		return
 	}
-	if v.openCounters(at); v.kind != domain.Live {
+	if buf.openCounters(at); buf.kind != domain.Live {
 		at.Start = 1
 	}
-	v.Begin(0, at.Start)
-	v.g.h.skipRemoved(v, groupstate.Absent)
+	buf.Begin(0, at.Start)
+	buf.group.coord.skipRemoved(buf, groupstate.Absent)
 }
 
-// absent returns the sequences that were removed as consumed before the group state began. The caller holds h.mu.
-func (v *readBuffer) absent() groupstate.SeqRanges {
-	if e := v.g.h.space.retained; v.kind == domain.Live && !v.Started() {
-		return e.Copies.Gaps(1, e.Removed)
+// absent returns the sequences that were removed as consumed before the group state began. The caller holds Coordinator.mu.
+func (buf *readBuffer) absent() groupstate.SeqRanges {
+	if retained := buf.group.coord.space.retained; buf.kind == domain.Live && !buf.Started() {
+		return retained.Copies.Gaps(1, retained.Removed)
 	}
 	return nil
 }
 
-// countRemoved gives an outcome to the group state's unsettled messages up to last. The caller holds h.mu.
-func (v *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
-	v.CountRemoved(last, v.absent(), o)
-	v.g.h.recordChange(v)
+// countRemoved gives an outcome to the group state's unsettled messages up to last. The caller holds Coordinator.mu.
+func (buf *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
+	buf.CountRemoved(last, buf.absent(), o)
+	buf.group.coord.recordChange(buf)
 }
 
 // seek resets a group's position, and counts the messages that it passes as skipped. The counts restart unless m purges the backlog.
-func (v *readBuffer) seek(m MoveRequest) {
-	v.openCounters(origin{Start: m.Seq})
-	if v.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
-		v.SkipTo(v.Gen()+1, m.Seq)
+func (buf *readBuffer) seek(m MoveRequest) {
+	buf.openCounters(origin{Start: m.Seq})
+	if buf.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
+		buf.SkipTo(buf.Gen()+1, m.Seq)
 	} else {
-		v.Begin(v.Gen()+1, m.Seq)
+		buf.Begin(buf.Gen()+1, m.Seq)
 	}
-	v.g.h.skipRemoved(v, groupstate.Absent)
+	buf.group.coord.skipRemoved(buf, groupstate.Absent)
 }
 
-// expectRedriven records the sequences of messages that were redriven to the group. The caller holds h.mu.
+// expectRedriven records the sequences of messages that were redriven to the group. The caller holds Coordinator.mu.
 func (g *servedGroup) expectRedriven(stored groupstate.SeqRanges) {
 	if len(stored) > 0 {
-		v := g.buffer(domain.Redriven)
-		v.openCounters(origin{})
-		v.Expect(stored)
-		g.h.recordChange(v)
+		buf := g.buffer(domain.Redriven)
+		buf.openCounters(origin{})
+		buf.Expect(stored)
+		g.coord.recordChange(buf)
 	}
 }
 
@@ -246,28 +246,28 @@ type outcomeContext struct {
 	sources map[uint64]uint64
 }
 
-// recordSources records the original sequences of the redriven messages in a batch. The caller holds h.mu.
-func (v *readBuffer) recordSources(batch []leasedMessage) {
-	if v.kind != domain.Redriven {
+// recordSources records the original sequences of the redriven messages in a batch. The caller holds Coordinator.mu.
+func (buf *readBuffer) recordSources(batch []leasedMessage) {
+	if buf.kind != domain.Redriven {
 		return
 	}
-	if v.g.settling.sources == nil {
-		v.g.settling.sources = make(map[uint64]uint64)
+	if buf.group.settling.sources == nil {
+		buf.group.settling.sources = make(map[uint64]uint64)
 	}
 	for _, m := range batch {
 		source, _ := strconv.ParseUint(m.Found.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
-		if source > 0 && len(v.g.settling.sources) < maxRedrivenSources {
-			v.g.settling.sources[m.Seq] = source
-			v.g.h.recent.record(v.g.h.s.Store.Memory, v.g.ref.Group, v.kind, groupstate.Run{source, source}, Result{}) // an earlier redrive's is outdated
+		if source > 0 && len(buf.group.settling.sources) < maxRedrivenSources {
+			buf.group.settling.sources[m.Seq] = source
+			buf.group.coord.recent.record(buf.group.coord.store.Memory, buf.group.ref.Group, buf.kind, groupstate.Run{source, source}, Result{}) // an earlier redrive's is outdated
 		}
 	}
 }
 
-// recordOutcome is called once for each live or redriven message that gets an outcome here. The caller holds h.mu.
-func (v *readBuffer) recordOutcome(run groupstate.Run, o domain.Outcome) {
-	g, r := v.g, Result{Outcome: o, Gen: v.Gen()}
+// recordOutcome is called once for each live or redriven message that gets an outcome here. The caller holds Coordinator.mu.
+func (buf *readBuffer) recordOutcome(run groupstate.Run, o domain.Outcome) {
+	g, r := buf.group, Result{Outcome: o, Gen: buf.Gen()}
 	switch {
-	case g.h.endedBy != nil:
+	case g.coord.endedBy != nil:
 		return
 	case o == domain.OutcomeUnknown:
 		r = Result{}
@@ -276,32 +276,32 @@ func (v *readBuffer) recordOutcome(run groupstate.Run, o domain.Outcome) {
 			r.Destination = g.pusher().deadLetterQueue
 		}
 	case o == domain.OutcomeDeadLettered && g.forSQS:
-		r.Destination = g.h.Q.DeadQueue()
+		r.Destination = g.coord.Queue.DeadQueue()
 	case o == domain.OutcomeDeadLettered, o == domain.OutcomeAcknowledged:
-		r.Destination = v.g.settling.destination
+		r.Destination = buf.group.settling.destination
 	}
-	if v.kind == domain.Live {
-		g.h.recent.record(g.h.s.Store.Memory, g.ref.Group, v.kind, run, r)
+	if buf.kind == domain.Live {
+		g.coord.recent.record(g.coord.store.Memory, g.ref.Group, buf.kind, run, r)
 		return
 	}
-	for seq, source := range v.g.settling.sources {
+	for seq, source := range buf.group.settling.sources {
 		if run[0] <= seq && seq <= run[1] {
-			g.h.recent.record(g.h.s.Store.Memory, g.ref.Group, v.kind, groupstate.Run{source, source}, r)
-			delete(v.g.settling.sources, seq)
+			g.coord.recent.record(g.coord.store.Memory, g.ref.Group, buf.kind, groupstate.Run{source, source}, r)
+			delete(buf.group.settling.sources, seq)
 		}
 	}
 }
 
-// messageOutcome returns what is known about one sequence. The caller holds h.mu.
-func (v *readBuffer) messageOutcome(seq uint64) MessageOutcome {
-	if v.kind != domain.Live || seq == 0 {
+// messageOutcome returns what is known about one sequence. The caller holds Coordinator.mu.
+func (buf *readBuffer) messageOutcome(seq uint64) MessageOutcome {
+	if buf.kind != domain.Live || seq == 0 {
 		return MessageOutcome{}
 	}
-	recent, group := &v.g.h.recent, v.g.ref.Group
-	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
-	if live, _, redriven, ok := v.g.counters(Retained{}); ok && o.Done && o.First.Outcome == "" {
+	recent, group := &buf.group.coord.recent, buf.group.ref.Group
+	o := MessageOutcome{Done: buf.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
+	if live, _, redriven, ok := buf.group.counters(Retained{}); ok && o.Done && o.First.Outcome == "" {
 		o.Counters, o.Letters = &live, live.Total[groupstate.DeadLettered]+redriven.Total[groupstate.DeadLettered]
-		for _, l := range v.g.buffers {
+		for _, l := range buf.group.buffers {
 			if len(l.FirstDying(1)) > 0 {
 				o.Letters = 0
 			}

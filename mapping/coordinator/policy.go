@@ -7,48 +7,48 @@ import (
 	"dms/mapping/domain"
 )
 
-// A group's delivery policy covers its live and redriven messages together. The caller of every method here holds h.mu.
+// A group's delivery policy covers its live and redriven messages together. The caller of every method here holds Coordinator.mu.
 
 // minTokenWait keeps a high rate from waking the group for each message.
 const minTokenWait = 10 * time.Millisecond
 
 // applyPolicy follows a change of the route. The journal must have been replayed.
 func (g *servedGroup) applyPolicy(p domain.DeliveryPolicy) {
-	for _, v := range g.buffers {
-		if at := time.UnixMilli(v.Paced()); v.Paced() > 0 && at.After(g.gate.spentAt) {
+	for _, buf := range g.buffers {
+		if at := time.UnixMilli(buf.Paced()); buf.Paced() > 0 && at.After(g.gate.spentAt) {
 			g.gate.spentAt = at
 		}
 	}
 	g.gate.configure(p, time.Now())
-	for _, v := range g.buffers {
-		g.applyBackoff(v)
+	for _, buf := range g.buffers {
+		g.applyBackoff(buf)
 	}
 }
 
 // applyBackoff has a group state delay the messages that time out.
-func (g *servedGroup) applyBackoff(v *readBuffer) {
-	if v.SetBackoff(nil); v.backsOff() {
-		v.SetBackoff(func(failures int) int64 { return g.gate.policy.Retry.Delay(failures, rand.Float64()).Milliseconds() })
+func (g *servedGroup) applyBackoff(buf *readBuffer) {
+	if buf.SetBackoff(nil); buf.backsOff() {
+		buf.SetBackoff(func(failures int) int64 { return g.gate.policy.Retry.Delay(failures, rand.Float64()).Milliseconds() })
 	}
 }
 
 // backsOff reports whether the policy delays the group state's failures. A forwarder applies the policy's delays itself.
-func (v *readBuffer) backsOff() bool {
-	return v.kind != domain.Dead && v.g.gate.policy.Retry != domain.Backoff{} && v.g.route.Load().Target == nil
+func (buf *readBuffer) backsOff() bool {
+	return buf.kind != domain.Dead && buf.group.gate.policy.Retry != domain.Backoff{} && buf.group.route.Load().Target == nil
 }
 
 // retryAt returns when a message that a client fails is deliverable again. A positive delay replaces the backoff.
-func (v *readBuffer) retryAt(seq uint64, now time.Time, delay time.Duration, random float64) int64 {
-	if delay <= 0 && v.backsOff() {
-		delay = v.g.gate.policy.Retry.Delay(v.FailuresOf(seq)+1, random)
+func (buf *readBuffer) retryAt(seq uint64, now time.Time, delay time.Duration, random float64) int64 {
+	if delay <= 0 && buf.backsOff() {
+		delay = buf.group.gate.policy.Retry.Delay(buf.FailuresOf(seq)+1, random)
 	}
 	return now.Add(delay).UnixMilli()
 }
 
 func (g *servedGroup) inFlight() (n int) {
 	for _, kind := range [...]domain.Kind{domain.Live, domain.Redriven} {
-		if v := g.buffers[kind]; v != nil {
-			n += v.Out()
+		if buf := g.buffers[kind]; buf != nil {
+			n += buf.Out()
 		}
 	}
 	return n
@@ -80,12 +80,12 @@ func (g *servedGroup) batchLimit(p *poll, now time.Time) int {
 }
 
 // chargeLease accounts for a new lease of n messages, and reports whether a successor must count it.
-func (g *servedGroup) chargeLease(v *readBuffer, p *poll, n int, now time.Time) (needsJournal bool) {
+func (g *servedGroup) chargeLease(buf *readBuffer, p *poll, n int, now time.Time) (needsJournal bool) {
 	if !p.underPolicy() {
 		return false
 	}
 	if g.gate.take(n, now, g.inFlight()); g.gate.rate() > 0 {
-		v.RecordPaced(now.UnixMilli())
+		buf.RecordPaced(now.UnixMilli())
 	}
 	return g.gate.policy.MaxInFlight > 0 || g.gate.isSlow()
 }
@@ -94,8 +94,8 @@ func (g *servedGroup) chargeLease(v *readBuffer, p *poll, n int, now time.Time) 
 func (g *servedGroup) throttle() domain.Throttle { return g.gate.throttle(time.Now(), g.inFlight()) }
 
 // throttledGroups returns nil if no group is throttled.
-func (h *Coordinator) throttledGroups() (all map[domain.GroupID]domain.Throttle) {
-	for id, g := range h.groups {
+func (c *Coordinator) throttledGroups() (all map[domain.GroupID]domain.Throttle) {
+	for id, g := range c.groups {
 		if limit := g.throttle(); limit != "" {
 			if all == nil {
 				all = make(map[domain.GroupID]domain.Throttle)
@@ -106,12 +106,12 @@ func (h *Coordinator) throttledGroups() (all map[domain.GroupID]domain.Throttle)
 	return all
 }
 
-// tokenWait returns how long a forwarder must wait for the policy's rate. Unlike the others, it takes h.mu.
+// tokenWait returns how long a forwarder must wait for the policy's rate. Unlike the others, it takes Coordinator.mu.
 func (f *forwarder) tokenWait() time.Duration {
-	f.g.h.mu.Lock()
-	defer f.g.h.unlock()
+	f.group.coord.mu.Lock()
+	defer f.group.coord.unlock()
 	now := time.Now()
-	if _, wake := f.g.allowance(now); !wake.IsZero() {
+	if _, wake := f.group.allowance(now); !wake.IsZero() {
 		return wake.Sub(now)
 	}
 	return 0
@@ -119,7 +119,7 @@ func (f *forwarder) tokenWait() time.Duration {
 
 // retryPause returns the pause after consecutive failures to store in a target queue. It needs no lock.
 func (f *forwarder) retryPause(failures int, fallback time.Duration) time.Duration {
-	if b := f.g.route.Load().Delivery.Retry; b != (domain.Backoff{}) {
+	if b := f.group.route.Load().Delivery.Retry; b != (domain.Backoff{}) {
 		return b.Delay(failures, rand.Float64())
 	}
 	return fallback

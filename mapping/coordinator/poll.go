@@ -52,14 +52,14 @@ type ConsumeRequest struct {
 }
 
 // retry returns a poll that waits for the rest of its time.
-func (c ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
-	c.Wait = max(c.Wait-elapsed, 0)
-	return c
+func (r ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
+	r.Wait = max(r.Wait-elapsed, 0)
+	return r
 }
 
-func (c ConsumeRequest) limit() int { return min(max(c.Limit, c.Bulk), groupstate.MaxLease) }
+func (r ConsumeRequest) limit() int { return min(max(r.Limit, r.Bulk), groupstate.MaxLease) }
 
-func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
+func (r ConsumeRequest) id() uint64 { return batchNumber(r.Batch) }
 
 // batchNumber shortens a batch ID to the form that a group state uses.
 func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
@@ -83,10 +83,10 @@ type LeaseOrigin struct {
 }
 
 // leasedBatch returns the response to a poll that gets batch id, without its messages.
-func (v *readBuffer) leasedBatch(p *poll, id uint64, all []groupstate.Delivery, until int64) LeasedBatch {
-	out := LeasedBatch{Kind: v.kind, Gen: v.Gen(), Deadline: until}
+func (buf *readBuffer) leasedBatch(p *poll, id uint64, all []groupstate.Delivery, until int64) LeasedBatch {
+	out := LeasedBatch{Kind: buf.kind, Gen: buf.Gen(), Deadline: until}
 	if p.request.Attempt != 0 {
-		out.Origin = LeaseOrigin{id, v.Given(id, all[0].Seq)}
+		out.Origin = LeaseOrigin{id, buf.Given(id, all[0].Seq)}
 	}
 	return out
 }
@@ -97,8 +97,8 @@ type leasedMessage struct {
 }
 
 // consume responds with messages as soon as there are some, or with none when the poll times out.
-func (h *Coordinator) consume(request ConsumeRequest, respond func(LeasedBatch, error)) {
-	g := h.group(request.Group)
+func (c *Coordinator) consume(request ConsumeRequest, respond func(LeasedBatch, error)) {
+	g := c.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
 	changed := g.setRoute(request.Revision, domain.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
 	g.addPoll(request, respond)
@@ -107,7 +107,7 @@ func (h *Coordinator) consume(request ConsumeRequest, respond func(LeasedBatch, 
 	}
 }
 
-// addPoll starts a poll, or continues the one that the request repeats. The caller holds h.mu.
+// addPoll starts a poll, or continues the one that the request repeats. The caller holds Coordinator.mu.
 func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, error)) {
 	if request.SQS && !g.forSQS {
 		g.serveSQS()
@@ -120,13 +120,13 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 	}
 	now := time.Now()
 	p := &poll{request: request, arrivedAt: now, until: now.Add(request.Wait), respond: respond}
-	for _, v := range g.buffersFor(p) {
-		v.begin(origin{Start: request.Start, Since: request.Since})
-		if all, _ := v.Leased(request.id()); len(all) > 0 {
-			g.repeatBatch(v, p, request.id())
+	for _, buf := range g.buffersFor(p) {
+		buf.begin(origin{Start: request.Start, Since: request.Since})
+		if all, _ := buf.Leased(request.id()); len(all) > 0 {
+			g.repeatBatch(buf, p, request.id())
 			return
 		}
-		if v.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
+		if buf.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
 			respond(LeasedBatch{Late: true}, nil)
 			return
 		}
@@ -135,14 +135,14 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 		respond(LeasedBatch{}, peer.ErrNotApplied)
 		return
 	}
-	if v := g.buffer(domain.Live); request.Kind == domain.Live {
-		switch have := v.Chosen().Chosen; {
+	if buf := g.buffer(domain.Live); request.Kind == domain.Live {
+		switch have := buf.Chosen().Chosen; {
 		case request.MessageTags.Chosen < have:
 			respond(LeasedBatch{}, ErrMoved)
 			return
 		case request.MessageTags.Chosen > have:
-			if v.Choose(request.MessageTags); len(request.MessageTags.MessageTags) > 0 {
-				v.dropCache() // polls that left the filter open may have read messages that it rejects
+			if buf.Choose(request.MessageTags); len(request.MessageTags.MessageTags) > 0 {
+				buf.dropCache() // polls that left the filter open may have read messages that it rejects
 			}
 		}
 		if !g.paused() {
@@ -158,30 +158,30 @@ func (g *servedGroup) repeatAttempt(p *poll, now time.Time) bool {
 	if p.request.Attempt == 0 {
 		return false
 	}
-	for _, v := range g.buffersFor(p) {
-		if id, ok := v.Repeatable(p.request.Attempt, now.Add(-domain.AttemptFor).UnixMilli()); ok {
-			all, _ := v.Leased(id)
-			v.Repeat(id, min(now.Add(p.request.AckWait).UnixMilli(), v.Given(id, all[0].Seq)+domain.MaxHold.Milliseconds()))
-			g.h.changed[v.name] = v.State
-			g.repeatBatch(v, p, id)
+	for _, buf := range g.buffersFor(p) {
+		if id, ok := buf.Repeatable(p.request.Attempt, now.Add(-domain.AttemptFor).UnixMilli()); ok {
+			all, _ := buf.Leased(id)
+			buf.Repeat(id, min(now.Add(p.request.AckWait).UnixMilli(), buf.Given(id, all[0].Seq)+domain.MaxHold.Milliseconds()))
+			g.coord.changed[buf.name] = buf.State
+			g.repeatBatch(buf, p, id)
 			return true
 		}
 	}
 	return false
 }
 
-// repeatBatch responds to a retried poll with a batch that is in flight. The caller holds h.mu.
-func (g *servedGroup) repeatBatch(v *readBuffer, p *poll, id uint64) {
-	all, until := v.Leased(id)
+// repeatBatch responds to a retried poll with a batch that is in flight. The caller holds Coordinator.mu.
+func (g *servedGroup) repeatBatch(buf *readBuffer, p *poll, id uint64) {
+	all, until := buf.Leased(id)
 	seqs := make([]uint64, len(all))
 	for i, d := range all {
 		seqs[i] = d.Seq
 	}
-	out := v.leasedBatch(p, id, all, until)
-	g.h.spawn(func() {
-		ctx, cancel := context.WithTimeout(g.h.s.Store.Base, jsclient.FailoverTimeout)
+	out := buf.leasedBatch(p, id, all, until)
+	g.coord.spawn(func() {
+		ctx, cancel := context.WithTimeout(g.coord.store.Base, jsclient.FailoverTimeout)
 		defer cancel()
-		got, err := g.readBySeq(ctx, v, seqs)
+		got, err := g.readBySeq(ctx, buf, seqs)
 		if err != nil {
 			p.respond(LeasedBatch{}, readError(err))
 			return
@@ -193,13 +193,13 @@ func (g *servedGroup) repeatBatch(v *readBuffer, p *poll, id uint64) {
 				}
 			}
 		}
-		g.h.mu.Lock()
-		defer g.h.unlock()
-		if g.h.endedBy != nil {
+		g.coord.mu.Lock()
+		defer g.coord.unlock()
+		if g.coord.endedBy != nil {
 			p.respond(LeasedBatch{}, peer.ErrElsewhere)
 			return
 		}
-		g.h.whenJournaled(func(err error) { // the first response may have preceded the write
+		g.coord.whenJournaled(func(err error) { // the first response may have preceded the write
 			out.Late = p.isLate(until, time.Now().UnixMilli())
 			p.respond(out, err)
 		})
@@ -217,7 +217,7 @@ type Batch struct {
 }
 
 // cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.
-func (h *Coordinator) cancel(b Batch, respond func(struct{}, error)) {
-	h.group(b.Group).cancel(b.Kind, b.Batch)
-	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+func (c *Coordinator) cancel(b Batch, respond func(struct{}, error)) {
+	c.group(b.Group).cancel(b.Kind, b.Batch)
+	c.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

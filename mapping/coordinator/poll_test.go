@@ -15,13 +15,13 @@ import (
 
 // polls returns the number of polls that wait at the node's coordinator.
 func (s testNode) polls() int {
-	h := s.CoordinatorOf(s.q.Ref.Queue)
-	if h == nil {
+	c := s.CoordinatorOf(s.q.Ref.Queue)
+	if c == nil {
 		return 0
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return len(h.group(s.group).polls[domain.Live])
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.group(s.group).polls[domain.Live])
 }
 
 func (s testNode) awaitPoll(t *testing.T) {
@@ -64,10 +64,10 @@ func TestPollKeepsItsDeadlineAfterFailover(t *testing.T) {
 	a.awaitPoll(t)
 	a.end()
 	b.awaitPoll(t)
-	h := b.CoordinatorOf(b.q.Ref.Queue)
-	h.mu.Lock()
-	left := h.group(b.group).polls[domain.Live][0].request.Wait
-	h.mu.Unlock()
+	c := b.CoordinatorOf(b.q.Ref.Queue)
+	c.mu.Lock()
+	left := c.group(b.group).polls[domain.Live][0].request.Wait
+	c.mu.Unlock()
 	if left >= time.Minute {
 		t.Errorf("the poll waits for another %v", left)
 	}
@@ -82,7 +82,7 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	ended := make(chan error, 1)
 	go func() { // ends with the test
 		batch := RandomBatch()
-		_, err := callNode(t.Context(), b.Manager, b.q, a.n.Name(), MethodReceive, ConsumeRequest{
+		_, err := callNode(t.Context(), b.Manager, b.q, a.node.Name(), MethodReceive, ConsumeRequest{
 			Group: b.group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: time.Minute, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
 		}, "")
 		ended <- err
@@ -105,7 +105,7 @@ func TestPollsOfFailedNodeTakeNoMessages(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	park(t, a, b)
-	alive, cancel := context.WithTimeout(a.n.peers.WhileAlive(b.n.Name()), 3*peer.SilenceLimit/2)
+	alive, cancel := context.WithTimeout(a.node.peers.WhileAlive(b.node.Name()), 3*peer.SilenceLimit/2)
 	defer cancel()
 	b.control.Close()
 	<-alive.Done()

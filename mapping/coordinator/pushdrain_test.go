@@ -28,7 +28,7 @@ func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Reque
 	}))
 	t.Cleanup(server.Close)
 	g := schema.NewGroup(name, time.Now())
-	sealed := s.n.Targets.Pushing.Secrets.Seal(s.Store.ID, []byte("a secret of the endpoint"))
+	sealed := s.node.Targets.Pushing.Secrets.Seal(s.Store.ID, []byte("a secret of the endpoint"))
 	g.SetRouting(domain.Routing{Target: &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
 	r, err := s.Store.Change(t.Context(), s.q, func(r *schema.Record) error {
 		return r.AddGroupsWithin([]schema.Group{g}, tenancy.Limits{GroupsPerQueue: 3})
@@ -60,8 +60,8 @@ func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	loopback := []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}
-	a.n.Targets.Pushing = push.Config{Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: loopback}), Secrets: secrets}
-	b.n.Targets.Pushing = a.n.Targets.Pushing
+	a.node.Targets.Pushing = push.Config{Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: loopback}), Secrets: secrets}
+	b.node.Targets.Pushing = a.node.Targets.Pushing
 	release := make(chan struct{})
 	slow := a.addHTTPTarget(t, "slow", func(*http.Request) {
 		select {
@@ -74,16 +74,16 @@ func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
 	slow("1")
 	fast("1")
 
-	h := a.CoordinatorOf(a.q.Ref.Queue)
-	h.handOverIf(func(*Coordinator) bool { return true })
+	c := a.CoordinatorOf(a.q.Ref.Queue)
+	c.handOverIf(func(*Coordinator) bool { return true })
 	b.send(t, "2")
 	fast("2")
 	b.settle(t, b.consume(t, 1, 30*time.Second), 0)
-	if a.CoordinatorOf(a.q.Ref.Queue) != h {
+	if a.CoordinatorOf(a.q.Ref.Queue) != c {
 		t.Fatal("the coordinator ended while a request was running")
 	}
 	close(release)
-	<-h.writerDone
+	<-c.writerDone
 	b.send(t, "3")
 	slow("2")
 	fast("3")
@@ -104,7 +104,7 @@ func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
 			defer from.mu.Unlock()
 			return fmt.Sprint("no poll waits; ended by ", from.endedBy), from.hasPolls()
 		})
-		started := from.s.n.rebalance([]*Coordinator{from}, 1)
+		started := from.node.rebalance([]*Coordinator{from}, 1)
 		if started > 0 {
 			<-from.writerDone
 		}

@@ -56,7 +56,7 @@ type pushTarget struct {
 	endpoint          func() (domain.Endpoint, error) // compiles at the first call, which must not hold Coordinator.mu
 }
 
-// pusher returns nil unless the group has an HTTP target. The caller holds h.mu.
+// pusher returns nil unless the group has an HTTP target. The caller holds Coordinator.mu.
 func (g *servedGroup) pusher() *pusher {
 	if g.forwarder == nil {
 		return nil
@@ -64,12 +64,12 @@ func (g *servedGroup) pusher() *pusher {
 	return g.forwarder.http
 }
 
-// configure applies the group's current route. topic is the Queue.SQS of its queue. The caller holds h.mu.
+// configure applies the group's current route. topic is the Queue.SQS of its queue. The caller holds Coordinator.mu.
 func (p *pusher) configure(topic map[string]string) {
-	config, r := p.g.h.s.n.Targets.Pushing, p.g.route.Load().Routing
-	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.g.ref.Project, r.Target.HTTP.Sealed)}
-	t.endpoint = sync.OnceValues(func() (domain.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
-	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
+	config, r := p.group.coord.node.Targets.Pushing, p.group.route.Load().Routing
+	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.group.ref.Project, r.Target.HTTP.Sealed)}
+	t.endpoint = sync.OnceValues(func() (domain.Endpoint, error) { return config.Endpoint(p.group.ref, r, topic) })
+	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.group.ref.Project, r.Target.HTTP)
 	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
 		p.breaker, p.status.Probing, p.failures = new(push.Breaker), false, failureRun{}
 		if old != nil {
@@ -79,15 +79,15 @@ func (p *pusher) configure(topic map[string]string) {
 	p.current, p.status.NeedsSecret = t, t.secret == nil && !r.Target.IsSubscription()
 }
 
-// retryNow ends the retry delays, which the previous URL or secret has caused. The caller holds h.mu.
+// retryNow ends the retry delays, which the previous URL or secret has caused. The caller holds Coordinator.mu.
 func (p *pusher) retryNow() {
-	for _, v := range p.lines() {
-		v.RetryNow(time.Now().UnixMilli())
-		p.g.h.recordChange(v)
+	for _, buf := range p.lines() {
+		buf.RetryNow(time.Now().UnixMilli())
+		p.group.coord.recordChange(buf)
 	}
 }
 
-// concurrent counts the running requests to the current URL. The caller holds h.mu.
+// concurrent counts the running requests to the current URL. The caller holds Coordinator.mu.
 func (p *pusher) concurrent() (n int) {
 	for _, r := range p.requests {
 		if r.url == "" || r.url == p.current.URL {
@@ -119,9 +119,9 @@ func (p *pusher) run() {
 
 // dispatch starts a request if it can. Otherwise wake is when time alone may change that, or zero.
 func (p *pusher) dispatch() (started bool, wake time.Time) {
-	h := p.g.h
+	c := p.group.coord
 	var t *pushTarget
-	h.locked(func() { t = p.current })
+	c.locked(func() { t = p.current })
 	endpoint, err := t.endpoint()
 	if err != nil {
 		p.recordOwnFailure(err)
@@ -130,9 +130,9 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 
 	var admitted, probe bool
 	var size int64
-	h.locked(func() {
+	c.locked(func() {
 		admitted, wake = p.admits(endpoint)
-		size, probe = int64(p.g.buffer(domain.Live).meanSize), p.breaker.Throttled()
+		size, probe = int64(p.group.buffer(domain.Live).meanSize), p.breaker.Throttled()
 	})
 	if !admitted {
 		return false, wake
@@ -141,7 +141,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 		p.recordOwnFailure(err)
 		return false, wake
 	}
-	r := &pushRequest{pusher: p, slot: h.s.n.pushSlots.Acquire(p.ctx, &h.s.pushShare, &p.share, size, probe)}
+	r := &pushRequest{pusher: p, slot: c.node.pushSlots.Acquire(p.ctx, &c.manager.pushShare, &p.share, size, probe)}
 	if r.slot == nil {
 		return false, wake
 	}
@@ -152,48 +152,48 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	}()
 	leased := r.lease(endpoint)
 
-	h.mu.Lock()
-	defer h.unlock()
+	c.mu.Lock()
+	defer c.unlock()
 	if p.leasing = false; !leased {
 		return false, p.nextChange(wake)
 	}
 	r.began, p.requests = time.Now(), append(p.requests, r)
-	go h.try(r.run) // spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
+	go c.try(r.run) // spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
 	return true, wake
 }
 
-// admits reports whether another request may start. wake is when time alone may allow more, or zero. The caller holds h.mu.
+// admits reports whether another request may start. wake is when time alone may allow more, or zero. The caller holds Coordinator.mu.
 func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 	now, running := time.Now(), p.concurrent()
-	if p.isDraining() || !p.g.h.s.mayPush() {
+	if p.isDraining() || !p.group.coord.manager.mayPush() {
 		return false, now.Add(shortDrain)
 	}
 	if ok, wake = p.breaker.Admit(now, running); !ok || running >= p.current.routing.Concurrency() {
 		return false, wake
 	}
-	if n := int64(len(p.requests)); n > 0 && n*requestCost >= p.g.h.s.Store.Memory.Free(tenancy.MemoryGroups) {
+	if n := int64(len(p.requests)); n > 0 && n*requestCost >= p.group.coord.store.Memory.Free(tenancy.MemoryGroups) {
 		return false, wake
 	}
-	p.g.gate.setDefaultRate(endpoint.Rate(), now)
-	if n, tokenAt := p.g.allowance(now); n == 0 {
+	p.group.gate.setDefaultRate(endpoint.Rate(), now)
+	if n, tokenAt := p.group.allowance(now); n == 0 {
 		return false, tokenAt
 	}
 	return p.hasWork(), wake
 }
 
-// next returns the message that the breaker chooses, if it is in this group state. The caller holds h.mu.
-func (p *pusher) next(v *readBuffer, now time.Time) []uint64 {
-	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.State { return p.g.buffer(kind).State }, v.kind, p.concurrent())
+// next returns the message that the breaker chooses, if it is in this group state. The caller holds Coordinator.mu.
+func (p *pusher) next(buf *readBuffer, now time.Time) []uint64 {
+	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.State { return p.group.buffer(kind).State }, buf.kind, p.concurrent())
 }
 
 // nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
-// dispatcher. The caller holds h.mu.
+// dispatcher. The caller holds Coordinator.mu.
 func (p *pusher) nextChange(next time.Time) time.Time {
-	for _, v := range p.lines() {
-		if v.reading && len(v.whenIdle) == 0 {
-			v.whenIdle = append(v.whenIdle, func() { signal(p.arrived) })
+	for _, buf := range p.lines() {
+		if buf.reading && len(buf.whenIdle) == 0 {
+			buf.whenIdle = append(buf.whenIdle, func() { signal(p.arrived) })
 		}
-		if at := time.UnixMilli(v.Wakes()); v.Wakes() > 0 && (next.IsZero() || at.Before(next)) {
+		if at := time.UnixMilli(buf.Wakes()); buf.Wakes() > 0 && (next.IsZero() || at.Before(next)) {
 			next = at
 		}
 	}
@@ -208,9 +208,9 @@ func (r *pushRequest) lease(endpoint domain.Endpoint) bool {
 
 // startLease starts the poll, unless the request is no longer admitted.
 func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
-	g := r.g
-	g.h.mu.Lock()
-	defer g.h.unlock()
+	g := r.group
+	g.coord.mu.Lock()
+	defer g.coord.unlock()
 	if admitted, _ := r.admits(endpoint); !admitted { // which may have changed during the wait for the slot
 		return false
 	}
@@ -223,10 +223,10 @@ func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
 
 // recordOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
 func (p *pusher) recordOwnFailure(err error) {
-	h := p.g.h
-	h.s.Store.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), store.ErrAttr(err))
-	h.mu.Lock()
-	defer h.unlock()
+	c := p.group.coord
+	c.store.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.group.ref.Group)), store.ErrAttr(err))
+	c.mu.Lock()
+	defer c.unlock()
 	now := time.Now()
 	p.failures.add(now)
 	reason := "the request cannot be prepared at the moment"
@@ -267,8 +267,8 @@ func drainRequests(ctx context.Context, coordinators func() []*Coordinator, limi
 	}
 	for allowed := time.Duration(0); ; {
 		var slowest time.Duration
-		for _, h := range coordinators() {
-			h.try(func() { h.locked(func() { slowest = max(slowest, h.slowestRequest()) }) })
+		for _, c := range coordinators() {
+			c.try(func() { c.locked(func() { slowest = max(slowest, c.slowestRequest()) }) })
 		}
 		if slowest == 0 && allowed == 0 { // so no request has started during the check
 			return
@@ -282,9 +282,9 @@ func drainRequests(ctx context.Context, coordinators func() []*Coordinator, limi
 	}
 }
 
-// slowestRequest returns the highest latency of the endpoints that have a running request, or 0 if none has. The caller holds h.mu.
-func (h *Coordinator) slowestRequest() (slowest time.Duration) {
-	for _, g := range h.groups {
+// slowestRequest returns the highest latency of the endpoints that have a running request, or 0 if none has. The caller holds Coordinator.mu.
+func (c *Coordinator) slowestRequest() (slowest time.Duration) {
+	for _, g := range c.groups {
 		if p := g.pusher(); p != nil && (p.leasing || len(p.requests) > 0) {
 			slowest = max(slowest, p.latency(), time.Nanosecond)
 		}
@@ -292,7 +292,7 @@ func (h *Coordinator) slowestRequest() (slowest time.Duration) {
 	return slowest
 }
 
-// latency estimates how long another request would take. The caller holds h.mu.
+// latency estimates how long another request would take. The caller holds Coordinator.mu.
 func (p *pusher) latency() time.Duration {
 	if len(p.requests) == 0 {
 		return p.recentLatency
@@ -300,9 +300,9 @@ func (p *pusher) latency() time.Duration {
 	return max(p.recentLatency, time.Since(p.requests[0].began))
 }
 
-// isDraining reports whether a handover or a stop forbids new requests to this endpoint. The caller holds h.mu.
+// isDraining reports whether a handover or a stop forbids new requests to this endpoint. The caller holds Coordinator.mu.
 func (p *pusher) isDraining() bool {
-	h := p.g.h
-	stopping := h.s.n.stoppingLimit.Load()
-	return h.leaving || h.draining && p.latency() >= h.drainLimit || stopping != nil && p.latency() >= *stopping
+	c := p.group.coord
+	stopping := c.node.stoppingLimit.Load()
+	return c.leaving || c.draining && p.latency() >= c.drainLimit || stopping != nil && p.latency() >= *stopping
 }

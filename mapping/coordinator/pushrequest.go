@@ -56,9 +56,9 @@ func (r *pushRequest) awaitGrant() bool {
 func (r *pushRequest) run() {
 	settle := r.sendInSlot()
 
-	g := r.g
-	g.h.mu.Lock()
-	defer g.h.unlock()
+	g := r.group
+	g.coord.mu.Lock()
+	defer g.coord.unlock()
 	now := time.Now()
 	r.requests = slices.DeleteFunc(r.requests, func(other *pushRequest) bool { return other == r })
 	r.recentLatency = max(now.Sub(r.began), r.recentLatency*7/8)
@@ -66,21 +66,21 @@ func (r *pushRequest) run() {
 	if len(r.grant.Messages) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	v := g.buffer(r.grant.Kind)
+	buf := g.buffer(r.grant.Kind)
 	switch {
-	case v.Gen() != r.grant.Gen:
+	case buf.Gen() != r.grant.Gen:
 		return
 	case settle == nil:
-		v.ReturnBatch(r.batch)
+		buf.ReturnBatch(r.batch)
 		g.gate.refund(1)
 	default:
-		settle(v, now)
+		settle(buf, now)
 	}
-	g.h.lastUsed = now
-	g.h.recordChange(v)
+	g.coord.lastUsed = now
+	g.coord.recordChange(buf)
 	g.serve()
 	if len(r.requests) == 0 || r.settled >= forwardBatch {
-		r.afterBatch(v, r.settled, now)
+		r.afterBatch(buf, r.settled, now)
 		r.settled = 0
 	}
 }
@@ -97,38 +97,38 @@ func (r *pushRequest) sendInSlot() (settle func(*readBuffer, time.Time)) {
 // awaitOrder makes a FIFO request wait until the journal has its lease, and with it the settlement of its key's previous message.
 // Otherwise a successor could repeat that message after this one.
 func (r *pushRequest) awaitOrder() bool {
-	if r.journaled || r.g.h.Q.Mode != domain.FIFO {
+	if r.journaled || r.group.coord.Queue.Mode != domain.FIFO {
 		return true
 	}
-	_, err := r.g.h.journaledRetained(r.ctx, false)
+	_, err := r.group.coord.journaledRetained(r.ctx, false)
 	return err == nil
 }
 
-// send returns the function that settles the message under h.mu, or nil if it has sent no request.
+// send returns the function that settles the message under Coordinator.mu, or nil if it has sent no request.
 func (r *pushRequest) send() (settle func(*readBuffer, time.Time)) {
-	h, m := r.g.h, r.grant.Messages[0]
+	c, m := r.group.coord, r.grant.Messages[0]
 	var t *pushTarget
 	var breaker *push.Breaker
 	var hasWork bool
 	var attempt push.Attempt
 	var failures int
-	h.locked(func() {
+	c.locked(func() {
 		t, breaker, hasWork = r.current, r.breaker, r.hasWork() // read after the lease, so that no message meets a replaced target
 		attempt = push.Attempt{Message: push.Message{Kind: r.grant.Kind, Gen: r.grant.Gen, Seq: m.Seq}, Failures: m.Failures, Began: r.began}
-		attempt.Retry, _ = r.g.buffer(r.grant.Kind).RetryState(m.Seq)
+		attempt.Retry, _ = r.group.buffer(r.grant.Kind).RetryState(m.Seq)
 		failures = breaker.Failures(attempt.Message, m.Failures)
 		r.url = t.URL
 	})
 	if !hasWork {
 		return nil
 	}
-	endpoint, req, err := h.s.renderRequest(r.ctx, t, r.grant.Kind, m.Found)
+	endpoint, req, err := c.manager.renderRequest(r.ctx, t, r.grant.Kind, m.Found)
 	switch {
 	case errors.Is(err, errUnconvertible):
-		return func(v *readBuffer, now time.Time) {
-			v.GiveUp(r.batch, m.Seq, forward.ReasonFormat)
+		return func(buf *readBuffer, now time.Time) {
+			buf.GiveUp(r.batch, m.Seq, forward.ReasonFormat)
 			r.status.LastError, r.status.LastErrorAt = forward.ReasonFormat, now
-			r.g.gate.refund(1)
+			r.group.gate.refund(1)
 		}
 	case err != nil && r.ctx.Err() == nil:
 		r.recordOwnFailure(err)
@@ -138,7 +138,7 @@ func (r *pushRequest) send() (settle func(*readBuffer, time.Time)) {
 		return nil
 	}
 	if req.URL, req.Timeout, req.KeepResponse = t.URL, t.Timeout, true; t.secret != nil {
-		req.ID, req.Secret = string(forward.CopyID(r.g.ref.Group, r.grant.Gen, r.grant.Kind, m.Found, "")), t.secret
+		req.ID, req.Secret = string(forward.CopyID(r.group.ref.Group, r.grant.Gen, r.grant.Kind, m.Found, "")), t.secret
 		req.Header["Dms-Attempt"] = strconv.Itoa(failures + 1)
 	}
 	if t.authorization != "" {
@@ -150,19 +150,19 @@ func (r *pushRequest) send() (settle func(*readBuffer, time.Time)) {
 
 	size := int64(len(req.Body))
 	r.slot.Resize(size)
-	h.s.Store.Memory.Add(tenancy.MemoryGroups, requestCost+size)
-	defer h.s.Store.Memory.Add(tenancy.MemoryGroups, -requestCost-size)
-	result := h.s.n.Targets.Pushing.Pusher.Push(r.ctx, req)
-	h.s.n.pushed.Add(1)
+	c.store.Memory.Add(tenancy.MemoryGroups, requestCost+size)
+	defer c.store.Memory.Add(tenancy.MemoryGroups, -requestCost-size)
+	result := c.node.Targets.Pushing.Pusher.Push(r.ctx, req)
+	c.node.pushed.Add(1)
 	attempt.Status, attempt.Class, attempt.RetryAfter = result.Status, endpoint.Classify(result), result.RetryAfter
-	return func(v *readBuffer, now time.Time) {
+	return func(buf *readBuffer, now time.Time) {
 		if breaker != r.breaker && attempt.Class != domain.PushDelivered { // the failure belongs to the previous URL or secret
-			h.s.n.pushFailures.Add(1)
-			v.ReturnBatch(r.batch)
+			c.node.pushFailures.Add(1)
+			buf.ReturnBatch(r.batch)
 			return
 		}
 		action, delay := push.Rules{Endpoint: endpoint, Policy: r.current.routing.Delivery.Retry}.Decide(breaker, now, attempt, rand.Float64())
-		action.Apply(v.State, r.batch, m.Seq, now.Add(delay), result.Reason)
+		action.Apply(buf.State, r.batch, m.Seq, now.Add(delay), result.Reason)
 		r.record(action, result, now)
 		if action != push.Acknowledge {
 			r.response = newLastResponse(req, result, now)
@@ -173,10 +173,10 @@ func (r *pushRequest) send() (settle func(*readBuffer, time.Time)) {
 	}
 }
 
-// record updates the target's status and the node's metrics. The caller holds h.mu.
+// record updates the target's status and the node's metrics. The caller holds Coordinator.mu.
 func (r *pushRequest) record(action push.Action, result domain.PushResult, now time.Time) {
-	n := r.g.h.s.n
-	report := domain.Settlement{Group: r.g.ref, Kind: domain.Live, Begin: now, Entries: 1, Forwarded: true}
+	n := r.group.coord.node
+	report := domain.Settlement{Group: r.group.ref, Kind: domain.Live, Begin: now, Entries: 1, Forwarded: true}
 	r.status.LastStatus, r.status.Probing = result.Status, r.breaker.Probing()
 	if action == push.Acknowledge {
 		r.settled++
@@ -190,9 +190,9 @@ func (r *pushRequest) record(action push.Action, result domain.PushResult, now t
 	n.Targets.Forwarded(report)
 }
 
-// countOutcome counts the outcomes that do not arise from a request. The caller holds h.mu.
+// countOutcome counts the outcomes that do not arise from a request. The caller holds Coordinator.mu.
 func (p *pusher) countOutcome(run groupstate.Run, o domain.Outcome) {
-	switch totals, n := &p.g.h.s.n.routed, int64(run[1]-run[0]+1); o {
+	switch totals, n := &p.group.coord.node.routed, int64(run[1]-run[0]+1); o {
 	case domain.OutcomeFiltered:
 		totals.Add(forward.Filtered, n, &p.status)
 	case domain.OutcomeDeadLettered:
@@ -201,7 +201,7 @@ func (p *pusher) countOutcome(run groupstate.Run, o domain.Outcome) {
 }
 
 // renderRequest builds the headers and body for a message. The subscriptions of a project share a part of the cores for signing.
-func (s *Manager) renderRequest(ctx context.Context, t *pushTarget, kind domain.Kind, m jsclient.Message) (e domain.Endpoint, req domain.PushRequest, err error) {
+func (m *Manager) renderRequest(ctx context.Context, t *pushTarget, kind domain.Kind, msg jsclient.Message) (e domain.Endpoint, req domain.PushRequest, err error) {
 	if e, err = t.endpoint(); err != nil {
 		return nil, req, err
 	}
@@ -209,12 +209,12 @@ func (s *Manager) renderRequest(ctx context.Context, t *pushTarget, kind domain.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, pushLeaseMargin)
 		defer cancel()
-		if err := s.rendering.Acquire(ctx, 1); err != nil {
+		if err := m.rendering.Acquire(ctx, 1); err != nil {
 			return nil, req, err
 		}
-		defer s.rendering.Release(1)
+		defer m.rendering.Release(1)
 	}
-	req, err = e.Request(ctx, forward.Published(m, kind))
+	req, err = e.Request(ctx, forward.Published(msg, kind))
 	if err != nil && ctx.Err() == nil && !store.Has(err, errcode.Unavailable) {
 		err = errUnconvertible
 	}
@@ -225,11 +225,11 @@ func (s *Manager) renderRequest(ctx context.Context, t *pushTarget, kind domain.
 }
 
 // redirect stores the dead letter of an HTTP subscription in the queue of its redrive policy. It returns false if the group has to keep
-// the dead letter. The caller does not hold h.mu.
+// the dead letter. The caller does not hold Coordinator.mu.
 func (g *servedGroup) redirect(ctx context.Context, kind domain.Kind, l schema.DeadLetter, m jsclient.Message) (stored bool, err error) {
 	var t *pushTarget
 	var p *pusher
-	g.h.locked(func() {
+	g.coord.locked(func() {
 		p = g.pusher()
 		if p != nil {
 			t = p.current
@@ -244,14 +244,14 @@ func (g *servedGroup) redirect(ctx context.Context, kind domain.Kind, l schema.D
 			return false, err
 		}
 	}
-	g.h.mu.Lock()
-	defer g.h.unlock()
+	g.coord.mu.Lock()
+	defer g.coord.unlock()
 	p.deadLetterQueue = to
 	return to != "", nil
 }
 
 func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind domain.Kind, l schema.DeadLetter, m jsclient.Message) (domain.QueueID, error) {
-	endpoint, req, err := p.g.h.s.renderRequest(ctx, t, kind, m)
+	endpoint, req, err := p.group.coord.manager.renderRequest(ctx, t, kind, m)
 	if errors.Is(err, errUnconvertible) {
 		return "", nil
 	}

@@ -14,10 +14,10 @@ type reservation struct {
 	until  int64
 }
 
-// currentReservation returns the reservation of a write that begins now. The caller holds h.mu.
+// currentReservation returns the reservation of a write that begins now. The caller holds Coordinator.mu.
 func (p *pusher) currentReservation() (r reservation) {
 	for _, request := range p.requests {
-		if leased, until := p.g.buffer(domain.Live).Leased(request.batch); len(leased) > 0 {
+		if leased, until := p.group.buffer(domain.Live).Leased(request.batch); len(leased) > 0 {
 			r = reservation{r.leases + 1, min(cmp.Or(r.until, until), until)}
 		}
 	}
@@ -25,10 +25,10 @@ func (p *pusher) currentReservation() (r reservation) {
 }
 
 // useReservation reports whether a new lease of an HTTP target is within the reservations of both writes that a successor may find.
-// If so, it shortens the grant, so that the request ends within them. The caller holds h.mu.
+// If so, it shortens the grant, so that the request ends within them. The caller holds Coordinator.mu.
 func (g *servedGroup) useReservation(grant *LeasedBatch, now time.Time) bool {
 	p := g.pusher()
-	if p == nil || g.h.Q.Mode != domain.Normal || g.gate.isSlow() {
+	if p == nil || g.coord.Queue.Mode != domain.Normal || g.gate.isSlow() {
 		return false
 	}
 	needed := max(g.inFlight(), len(p.requests)+1) // a skip or a seek ends a lease, but not its request

@@ -33,17 +33,17 @@ func TestARequestUsesOnlyAReservationThatOutlastsIt(t *testing.T) {
 		"a skipped message's request": {stored: recent, writing: recent, running: 2},
 		"FIFO":                        {stored: recent, writing: recent, mode: domain.FIFO},
 	} {
-		v := &readBuffer{State: groupstate.New(false)}
-		v.Read(1, 0, true, 0)
-		v.Read(2, 0, true, 0)
-		v.Lease(0, 1<<40, now.UnixMilli(), leasedAgo(0), []uint64{1, 2})
+		buf := &readBuffer{State: groupstate.New(false)}
+		buf.Read(1, 0, true, 0)
+		buf.Read(2, 0, true, 0)
+		buf.Lease(0, 1<<40, now.UnixMilli(), leasedAgo(0), []uint64{1, 2})
 		q := &store.Queue{}
 		if q.Mode = domain.Normal; c.mode == domain.FIFO {
 			q.Mode = c.mode
 		}
-		g := &servedGroup{h: &Coordinator{Q: q}, buffers: map[domain.Kind]*readBuffer{domain.Live: v}}
+		g := &servedGroup{coord: &Coordinator{Queue: q}, buffers: map[domain.Kind]*readBuffer{domain.Live: buf}}
 		g.gate.configure(domain.DeliveryPolicy{MaxInFlight: 4, Rate: c.rate}, now)
-		g.forwarder = &forwarder{g: g, http: &pusher{stored: c.stored, writing: c.writing, current: &pushTarget{HTTPTarget: domain.HTTPTarget{Timeout: timeout}}}}
+		g.forwarder = &forwarder{group: g, http: &pusher{stored: c.stored, writing: c.writing, current: &pushTarget{HTTPTarget: domain.HTTPTarget{Timeout: timeout}}}}
 		g.forwarder.http.requests = make([]*pushRequest, c.running)
 		grant := LeasedBatch{Deadline: leasedAgo(0)}
 		if used := g.useReservation(&grant, now); used != (c.want != 0) || used && grant.Deadline != c.want || !used && grant.Deadline != leasedAgo(0) {

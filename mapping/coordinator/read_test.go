@@ -38,11 +38,11 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	a.sendKeyed(t, "noisy", 10*readAhead)
 	a.sendKeyed(t, "quiet", 1)
 	a.consume(t, 1, 10*time.Second)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string { // the consumer works on its message
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.groups[a.group].buffer(domain.Live).reading {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.groups[a.group].buffer(domain.Live).reading {
 			return "the coordinator reads"
 		}
 		return ""
@@ -54,19 +54,19 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 
 // withLine calls f with the group's live line under the coordinator's lock. The coordinator must be on this node.
 func (s testNode) withLine(f func(*readBuffer)) {
-	h := s.CoordinatorOf(s.q.Ref.Queue)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	f(h.group(s.group).buffer(domain.Live))
+	c := s.CoordinatorOf(s.q.Ref.Queue)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f(c.group(s.group).buffer(domain.Live))
 }
 
 // room is how many more messages a line may track after crowd.
 const room = 1000
 
 // crowd makes a line track nearly its maximum of messages. They lie far ahead, so they need not be stored.
-func crowd(v *readBuffer) {
+func crowd(buf *readBuffer) {
 	for i := range uint64(groupstate.MaxKnown - room) {
-		v.Apply(groupstate.Failures(1<<40+i, 0, 0, ""))
+		buf.Apply(groupstate.Failures(1<<40+i, 0, 0, ""))
 	}
 }
 
@@ -146,8 +146,8 @@ func TestSecondConsumerOfLongFIFOQueueWaitsWithoutError(t *testing.T) {
 	t.Parallel()
 	a, _, _ := blocked(t, "")
 	enginetest.Wait(t, func() (cause string) {
-		a.withLine(func(v *readBuffer) {
-			if !v.Full() {
+		a.withLine(func(buf *readBuffer) {
+			if !buf.Full() {
 				cause = "the line has room"
 			}
 		})

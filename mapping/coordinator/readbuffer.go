@@ -13,8 +13,8 @@ import (
 // methods expect the caller to hold that lock unless they say otherwise.
 type readBuffer struct {
 	*groupstate.State
-	g      *servedGroup
-	q      *store.Queue
+	group  *servedGroup
+	queue  *store.Queue
 	name   string // see journal.StateName
 	kind   domain.Kind
 	stream string
@@ -51,48 +51,48 @@ type readBuffer struct {
 
 // isRoundRobin reports whether delivery is round-robin across group keys. A key with few messages may then lie behind one
 // with many. A forwarder delivers everything anyway, and a group state with the minimum capacity cannot afford the scan.
-func (v *readBuffer) isRoundRobin() bool {
-	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Capacity() > minCapacity
+func (buf *readBuffer) isRoundRobin() bool {
+	return buf.Keyed() && buf.kind == domain.Live && buf.queue.Mode == domain.Normal && buf.group.forwarder == nil && buf.Capacity() > minCapacity
 }
 
-func (v *readBuffer) pollKind() domain.Kind {
-	if v.kind == domain.Dead {
+func (buf *readBuffer) pollKind() domain.Kind {
+	if buf.kind == domain.Dead {
 		return domain.Dead
 	}
 	return domain.Live
 }
 
-func (v *readBuffer) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
+func (buf *readBuffer) canReadMore() bool { return buf.mayHaveUnread() && !buf.Full() }
 
-func (v *readBuffer) mayHaveUnread() bool {
-	return v.endSeen.IsZero() || v.ReadFrom() <= v.lastStored
+func (buf *readBuffer) mayHaveUnread() bool {
+	return buf.endSeen.IsZero() || buf.ReadFrom() <= buf.lastStored
 }
 
 // isScanning reports whether the poll has no messages yet, and no read has reached the end of the stream since it arrived.
-func (v *readBuffer) isScanning(p *poll) bool {
-	return v.wantsMore && len(v.next) == 0 && v.lastEnd.Before(p.arrivedAt)
+func (buf *readBuffer) isScanning(p *poll) bool {
+	return buf.wantsMore && len(buf.next) == 0 && buf.lastEnd.Before(p.arrivedAt)
 }
 
 // wantsReadAhead reports whether more messages should be read before a poll has to wait for them.
-func (v *readBuffer) wantsReadAhead() bool {
+func (buf *readBuffer) wantsReadAhead() bool {
 	switch {
-	case !v.Keyed() || v.g.forwarder != nil:
-		return len(v.bodies) < readAhead/2 && v.g.hasCapacity() && !v.feedIsStarting()
-	case v.isRoundRobin():
+	case !buf.Keyed() || buf.group.forwarder != nil:
+		return len(buf.bodies) < readAhead/2 && buf.group.hasCapacity() && !buf.feedIsStarting()
+	case buf.isRoundRobin():
 		return true
 	}
-	return len(v.bodies) < keyedAhead && v.g.hasCapacity()
+	return len(buf.bodies) < keyedAhead && buf.group.hasCapacity()
 }
 
 // hasEnoughAhead reports whether the next batches of one group key need no read.
-func (v *readBuffer) hasEnoughAhead() bool {
-	return len(v.bodies) >= readAhead/2 || v.g.cached >= v.g.budget()/2
+func (buf *readBuffer) hasEnoughAhead() bool {
+	return len(buf.bodies) >= readAhead/2 || buf.group.cached >= buf.group.budget()/2
 }
 
 // inMemory returns the messages before the first one that is not cached.
-func (v *readBuffer) inMemory(seqs []uint64) []uint64 {
+func (buf *readBuffer) inMemory(seqs []uint64) []uint64 {
 	for i, seq := range seqs {
-		if _, has := v.bodies[seq]; !has {
+		if _, has := buf.bodies[seq]; !has {
 			return seqs[:i]
 		}
 	}
@@ -100,54 +100,54 @@ func (v *readBuffer) inMemory(seqs []uint64) []uint64 {
 }
 
 // nextBatch selects the next batch for a poll. If wait is true, messages must be read first.
-func (v *readBuffer) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bool) {
-	v.next, v.withoutBody, v.wantsMore = nil, v.withoutBody[:0], false
-	if v.Held(now.UnixMilli()) {
+func (buf *readBuffer) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bool) {
+	buf.next, buf.withoutBody, buf.wantsMore = nil, buf.withoutBody[:0], false
+	if buf.Held(now.UnixMilli()) {
 		return nil, false
 	}
-	limit := v.g.batchLimit(p, now)
-	if pusher := v.g.pusher(); pusher != nil && p.underPolicy() {
-		seqs = pusher.next(v, now)
+	limit := buf.group.batchLimit(p, now)
+	if pusher := buf.group.pusher(); pusher != nil && p.underPolicy() {
+		seqs = pusher.next(buf, now)
 	} else {
-		seqs = v.Next(now.UnixMilli(), limit)
+		seqs = buf.Next(now.UnixMilli(), limit)
 	}
-	v.next = seqs
-	if oldest, at := v.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
+	buf.next = seqs
+	if oldest, at := buf.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
 		if !slices.Contains(seqs, oldest) {
-			v.withoutBody = append(v.withoutBody, oldest)
-		} else if !v.retentionChanged.IsZero() {
-			v.dropBody(oldest)
+			buf.withoutBody = append(buf.withoutBody, oldest)
+		} else if !buf.retentionChanged.IsZero() {
+			buf.dropBody(oldest)
 		}
 	}
 	size := 0
 	for i, seq := range seqs {
-		f, has := v.bodies[seq]
-		if !has || v.mayHaveExpired(f, p, now) {
-			v.dropBody(seq)
-			v.withoutBody = append(v.withoutBody, seq)
+		f, has := buf.bodies[seq]
+		if !has || buf.mayHaveExpired(f, p, now) {
+			buf.dropBody(seq)
+			buf.withoutBody = append(buf.withoutBody, seq)
 			continue
 		}
 		if size += len(f.Payload); i > 0 && size > domain.MaxMessageSize {
-			v.next = seqs[:i+1] // the last one shows where the batch ends
-			return seqs[:i], len(v.withoutBody) > 0
+			buf.next = seqs[:i+1] // the last one shows where the batch ends
+			return seqs[:i], len(buf.withoutBody) > 0
 		}
 	}
-	v.wantsMore = len(seqs) < limit && v.canReadMore()
+	buf.wantsMore = len(seqs) < limit && buf.canReadMore()
 	// A poll accepts a partial batch at the end of the queue, and does not wait for the end of a backlog either.
-	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !((v.shortRead || v.HasBacklog()) && len(seqs) > 0)
+	return seqs, len(buf.withoutBody) > 0 || buf.wantsMore && !((buf.shortRead || buf.HasBacklog()) && len(seqs) > 0)
 }
 
-func (v *readBuffer) recordStoredUpTo(seq uint64) {
-	v.lastStored, v.storedNoted = max(v.lastStored, seq), time.Now()
+func (buf *readBuffer) recordStoredUpTo(seq uint64) {
+	buf.lastStored, buf.storedNoted = max(buf.lastStored, seq), time.Now()
 }
 
 // recordEnd records that a read found no more messages. That does not count if new ones were announced meanwhile.
-func (v *readBuffer) recordEnd(started time.Time) {
-	v.lastEnd = started
-	if started.After(v.storedNoted) {
-		v.lastStored = 0 // any unread messages up to there have expired or were purged
+func (buf *readBuffer) recordEnd(started time.Time) {
+	buf.lastEnd = started
+	if started.After(buf.storedNoted) {
+		buf.lastStored = 0 // any unread messages up to there have expired or were purged
 	}
-	if started.After(v.announcedAt) {
-		v.endSeen = started
+	if started.After(buf.announcedAt) {
+		buf.endSeen = started
 	}
 }

@@ -64,13 +64,13 @@ func (read copyReader) search(ctx context.Context, copies groupstate.SeqRanges, 
 }
 
 // readCopy is a copyReader. A copy that the journal lists is never taken for expired: a replica that lacks it is corrupt.
-func (h *Coordinator) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
+func (c *Coordinator) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	for attempt := 0; ; attempt++ {
-		m, missing := h.s.Store.ReadCopy(ctx, h.Q.Ref.Queue, seq)
+		m, missing := c.store.ReadCopy(ctx, c.Queue.Ref.Queue, seq)
 		if !errors.Is(missing, store.ErrNoCopy) {
 			return m, missing == nil, missing
 		}
-		if e, err := h.journaledRetained(ctx, true); err != nil || !e.Copies.Has(seq) {
+		if retained, err := c.journaledRetained(ctx, true); err != nil || !retained.Copies.Has(seq) {
 			return m, false, err
 		}
 		if attempt > otherLeaders {
@@ -78,49 +78,49 @@ func (h *Coordinator) readCopy(ctx context.Context, seq uint64) (jsclient.Messag
 		}
 		wait, cancel := context.WithTimeout(ctx, electionTime)
 		if attempt > 0 {
-			h.s.Store.Host.Cluster.SuspectCorruption()
-			_ = h.s.Store.Account.StepDown(wait, schema.SpillStream) // the next read shows whether it worked
+			c.store.Host.Cluster.SuspectCorruption()
+			_ = c.store.Account.StepDown(wait, schema.SpillStream) // the next read shows whether it worked
 		}
 		<-wait.Done()
 		cancel()
 	}
 }
 
-// readSequential reads the next messages of a group state, starting at from. The caller does not hold h.mu.
-func (h *Coordinator) readSequential(ctx context.Context, v *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
-	if v.kind != domain.Live {
-		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
+// readSequential reads the next messages of a group state, starting at from. The caller does not hold Coordinator.mu.
+func (c *Coordinator) readSequential(ctx context.Context, buf *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
+	if buf.kind != domain.Live {
+		return c.manager.readFrom(ctx, c.Queue.Ref, buf, from, limit)
 	}
-	for e := h.currentRetained(); ; {
-		got, err := copyReader(h.readCopy).scan(ctx, e.Copies.Within(from, e.Removed), limit)
+	for retained := c.currentRetained(); ; {
+		got, err := copyReader(c.readCopy).scan(ctx, retained.Copies.Within(from, retained.Removed), limit)
 		if err != nil || len(got) > 0 {
 			return got, err
 		}
-		from = max(from, e.Removed+1)
-		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
-		if e = h.currentRetained(); err != nil || e.Copies.Count(from) == 0 {
+		from = max(from, retained.Removed+1)
+		got, err = c.manager.readFrom(ctx, c.Queue.Ref, buf, from, limit)
+		if retained = c.currentRetained(); err != nil || retained.Copies.Count(from) == 0 {
 			return got, err
 		}
 	}
 }
 
 // readLive reads messages of the queue by sequence. It omits those that have expired or were purged, and may add neighbours.
-func (h *Coordinator) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
-	e := h.currentRetained()
-	if inStream := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return seq <= e.Removed }); len(inStream) > 0 {
-		if got, err = h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", inStream); err != nil {
+func (c *Coordinator) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
+	retained := c.currentRetained()
+	if inStream := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return seq <= retained.Removed }); len(inStream) > 0 {
+		if got, err = c.manager.readMessages(ctx, schema.StreamName(c.Queue.Ref.Queue), ">", inStream); err != nil {
 			return nil, err
 		}
-		if got, err = h.s.Store.AddMissing(ctx, h.Q.Ref, inStream, got); err != nil {
+		if got, err = c.store.AddMissing(ctx, c.Queue.Ref, inStream, got); err != nil {
 			return nil, err
 		}
-		e = h.currentRetained()
+		retained = c.currentRetained()
 	}
 	for _, seq := range seqs {
-		if !e.Copies.Has(seq) || hasSeq(got, seq) {
+		if !retained.Copies.Has(seq) || hasSeq(got, seq) {
 			continue
 		}
-		m, found, err := h.readCopy(ctx, seq)
+		m, found, err := c.readCopy(ctx, seq)
 		if err != nil {
 			return nil, err
 		}
@@ -132,38 +132,38 @@ func (h *Coordinator) readLive(ctx context.Context, seqs []uint64) (got []jsclie
 }
 
 // firstSeq returns the sequence of the queue's first message, which may be a copy.
-func (h *Coordinator) firstSeq(ctx context.Context) (uint64, error) {
-	first, err := h.s.Store.FirstSeq(ctx, h.Q.Ref)
+func (c *Coordinator) firstSeq(ctx context.Context) (uint64, error) {
+	first, err := c.store.FirstSeq(ctx, c.Queue.Ref)
 	if err != nil {
 		return 0, err
 	}
-	return h.currentRetained().firstSeq(first), nil
+	return c.currentRetained().firstSeq(first), nil
 }
 
 // expireCopies removes the copies whose originals are older than the queue's retention period.
-func (h *Coordinator) expireCopies(ctx context.Context) error {
-	e, state := h.currentRetained(), &h.space.remover
-	if e.Count == 0 {
+func (c *Coordinator) expireCopies(ctx context.Context) error {
+	retained, state := c.currentRetained(), &c.space.remover
+	if retained.Count == 0 {
 		return nil
 	}
-	if state.oldest != e.First {
-		m, found, err := h.readCopy(ctx, e.First)
+	if state.oldest != retained.First {
+		m, found, err := c.readCopy(ctx, retained.First)
 		if !found {
 			return err
 		}
 		state.oldest, state.oldestAt = m.Seq, m.Stored
 	}
-	if time.Since(state.oldestAt) <= time.Duration(h.Q.KeptFor.Load()) {
+	if time.Since(state.oldestAt) <= time.Duration(c.Queue.KeptFor.Load()) {
 		return nil
 	}
-	info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil) // the cached retention may be out of date
+	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil) // the cached retention may be out of date
 	if err != nil {
 		return err
 	}
-	last, _, err := copyReader(h.readCopy).search(ctx, e.Copies, time.Now().Add(-info.Config.MaxAge))
+	last, _, err := copyReader(c.readCopy).search(ctx, retained.Copies, time.Now().Add(-info.Config.MaxAge))
 	if err != nil {
 		return err
 	}
-	h.removeIfServing(last, groupstate.Expired)
+	c.removeIfServing(last, groupstate.Expired)
 	return nil
 }

@@ -67,79 +67,79 @@ type remover struct {
 
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
-func (s *Manager) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
+func (m *Manager) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
 	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Hibernated() || len(r.Groups) == 0 {
 		return
 	}
-	if _, err := Call(ctx, s, q, methodRetainedRange, retainedRequest{Reread: true}); err != nil {
-		s.Store.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", store.ErrAttr(err))
+	if _, err := Call(ctx, m, q, methodRetainedRange, retainedRequest{Reread: true}); err != nil {
+		m.Store.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", store.ErrAttr(err))
 	}
 }
 
 // startRemoving starts the rounds unless they are running.
-func (h *Coordinator) startRemoving() {
-	h.mu.Lock()
-	defer h.unlock()
-	s := &h.space
-	if s.written = true; !s.running && !h.failed && (h.Q.Trims.Load() || s.pending() || len(h.settledInDead()) > 0) {
+func (c *Coordinator) startRemoving() {
+	c.mu.Lock()
+	defer c.unlock()
+	s := &c.space
+	if s.written = true; !s.running && !c.failed && (c.Queue.Trims.Load() || s.pending() || len(c.settledInDead()) > 0) {
 		s.running, s.written = true, false
-		h.spawn(h.runRounds)
+		c.spawn(c.runRounds)
 	}
 }
 
-func (h *Coordinator) runRounds() {
+func (c *Coordinator) runRounds() {
 	for more := true; more; {
 		var pinned bool
 		var failed error
 		for _, step := range []func(context.Context) error{
-			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
-			func(ctx context.Context) (err error) { pinned, err = h.spill(ctx); return err },
-			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeSettledInDead,
+			func(ctx context.Context) error { return c.removeSettled(ctx, c.settledByAll(), copied{}) },
+			func(ctx context.Context) (err error) { pinned, err = c.spill(ctx); return err },
+			c.removeUnsubscribed, c.expireSpared, c.purgeRemoved, c.expireCopies, c.sweepCopies, c.purgeSettledInDead,
 		} {
-			ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
+			ctx, cancel := context.WithTimeout(c.base, jsclient.FailoverTimeout)
 			failed = errors.Join(failed, step(ctx))
 			cancel()
 		}
-		if failed != nil && h.base.Err() == nil && !jsclient.NoStream(failed) { // the queue is being deleted
-			h.s.Store.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", store.ErrAttr(failed))
+		if failed != nil && c.base.Err() == nil && !jsclient.NoStream(failed) { // the queue is being deleted
+			c.store.LimitedLog.Warn(c.base, "cannot free the space of consumed messages; retrying", store.ErrAttr(failed))
 		}
-		if !tick.Sleep(h.base, removeEvery) {
-			h.sweepIfDeleted()
+		if !tick.Sleep(c.base, removeEvery) {
+			c.sweepIfDeleted()
 			return
 		}
-		h.locked(func() {
-			more = pinned || failed != nil || h.space.written || h.space.pending()
-			h.space.running, h.space.written = more, false
+		c.locked(func() {
+			more = pinned || failed != nil || c.space.written || c.space.pending()
+			c.space.running, c.space.written = more, false
 		})
 	}
 }
 
 // removeBeforeWrite lets the page with an acknowledgement also hold the retained range that results from it. That saves a quiet queue
 // one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
-func (h *Coordinator) removeBeforeWrite(ctx context.Context) {
-	if !h.Q.Trims.Load() {
+func (c *Coordinator) removeBeforeWrite(ctx context.Context) {
+	if !c.Queue.Trims.Load() {
 		return
 	}
-	more, removeNow := h.settledMore(h.Q.CachedRecord())
+	more, removeNow := c.settledMore(c.Queue.CachedRecord())
 	if more {
-		h.s.n.Freeing.Announce(h.s.Store.ID)
+		c.node.Freeing.Announce(c.store.ID)
 	}
 	if !more || !removeNow {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordWait)
 	defer cancel()
-	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
+	_ = c.removeSettled(ctx, c.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
 // settledMore reports whether all floors have risen since the last call, and whether a quiet queue's floor has. cached may be nil.
-func (h *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) {
-	h.mu.Lock()
-	defer h.unlock()
-	s, now := &h.space, time.Now()
+func (c *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) {
+	c.mu.Lock()
+	defer c.unlock()
+	s, now := &c.space, time.Now()
 	floor := uint64(math.MaxUint64)
-	for _, v := range h.liveBuffers {
-		floor = min(floor, v.Floor())
+	for _, buf := range c.liveBuffers {
+		floor = min(floor, buf.Floor())
 	}
 	if floor == math.MaxUint64 {
 		return false, false
@@ -148,77 +148,77 @@ func (h *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) 
 	if s.floor = floor; rose {
 		s.floorRaised = now
 	}
-	return rose && (cached == nil || h.allStarted(cached)), rose && quiet
+	return rose && (cached == nil || c.allStarted(cached)), rose && quiet
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
-func (h *Coordinator) settledByAll() groupstate.SeqRanges {
-	h.mu.Lock()
-	defer h.unlock()
-	return h.settledByAllLocked()
+func (c *Coordinator) settledByAll() groupstate.SeqRanges {
+	c.mu.Lock()
+	defer c.unlock()
+	return c.settledByAllLocked()
 }
 
-func (h *Coordinator) settledByAllLocked() (all groupstate.SeqRanges) {
-	if !h.Q.Trims.Load() {
+func (c *Coordinator) settledByAllLocked() (all groupstate.SeqRanges) {
+	if !c.Queue.Trims.Load() {
 		return nil
 	}
 	first := true
-	for _, v := range h.liveBuffers {
-		if own := v.Settled(2 * maxCopies); first {
+	for _, buf := range c.liveBuffers {
+		if own := buf.Settled(2 * maxCopies); first {
 			all, first = own, false
 		} else {
 			all = all.Intersect(own)
 		}
 	}
-	return h.withoutSpared(all)
+	return c.withoutSpared(all)
 }
 
-// allStarted reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
-func (h *Coordinator) allStarted(r *schema.Record) bool {
+// allStarted reports whether the queue has groups, and all of them have begun here. The caller holds Coordinator.mu.
+func (c *Coordinator) allStarted(r *schema.Record) bool {
 	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g schema.Group) bool {
-		served := h.groups[g.ID]
+		served := c.groups[g.ID]
 		return served == nil || served.buffers[domain.Live] == nil || !served.buffers[domain.Live].Started()
 	})
 }
 
 // removeSettled shrinks the retained range by the messages that were settled before the call and still are. It reads the record
 // afterwards, so a group that the record lacks was created after they were settled.
-func (h *Coordinator) removeSettled(ctx context.Context, settled groupstate.SeqRanges, c copied) error {
-	if e := h.currentRetained(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
+func (c *Coordinator) removeSettled(ctx context.Context, settled groupstate.SeqRanges, spilled copied) error {
+	if retained := c.currentRetained(); retained.advance(settled.Union(spilled.expired), spilled.seqs).equal(retained) {
 		return nil
 	}
-	r, err := h.s.Store.FreshRecord(ctx, h.Q)
+	r, err := c.store.FreshRecord(ctx, c.Queue)
 	if err != nil {
 		return err
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil || !h.allStarted(r) {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil || !c.allStarted(r) {
 		return nil
 	}
-	next := h.space.retained.advance(settled.Intersect(h.settledByAllLocked()).Union(c.expired), c.seqs)
-	if len(c.seqs) > 0 {
-		next.Epoch = c.epoch
+	next := c.space.retained.advance(settled.Intersect(c.settledByAllLocked()).Union(spilled.expired), spilled.seqs)
+	if len(spilled.seqs) > 0 {
+		next.Epoch = spilled.epoch
 	}
-	h.setRetained(next)
+	c.setRetained(next)
 	return nil
 }
 
 // settledInDead returns what can be purged from schema.DeadStream: a sequence up to which all is settled, by subject filter.
-// Acknowledged dead letters usually stay, because a group's counters include them. The caller holds h.mu.
-func (h *Coordinator) settledInDead() (floors map[string]uint64) {
-	add := func(v *readBuffer, filterOf func(domain.GroupRef) string, group domain.GroupRef) {
-		if v == nil || v.Floor() <= h.space.purgedInDead[filterOf(group)] {
+// Acknowledged dead letters usually stay, because a group's counters include them. The caller holds Coordinator.mu.
+func (c *Coordinator) settledInDead() (floors map[string]uint64) {
+	add := func(buf *readBuffer, filterOf func(domain.GroupRef) string, group domain.GroupRef) {
+		if buf == nil || buf.Floor() <= c.space.purgedInDead[filterOf(group)] {
 			return
 		}
 		if floors == nil {
 			floors = make(map[string]uint64)
 		}
-		floors[filterOf(group)] = v.Floor()
+		floors[filterOf(group)] = buf.Floor()
 	}
-	for _, g := range h.groups {
+	for _, g := range c.groups {
 		add(g.buffers[domain.Redriven], schema.RedrivenFilter, g.ref)
-		if h.space.purgesDead && h.Q.Trims.Load() {
+		if c.space.purgesDead && c.Queue.Trims.Load() {
 			add(g.buffers[domain.Dead], schema.DeadFilter, g.ref)
 		}
 	}
@@ -226,24 +226,24 @@ func (h *Coordinator) settledInDead() (floors map[string]uint64) {
 }
 
 // purgeSettledInDead frees the space of settled redriven messages and dead letters, which nothing can list or replay.
-func (h *Coordinator) purgeSettledInDead(ctx context.Context) error {
+func (c *Coordinator) purgeSettledInDead(ctx context.Context) error {
 	var floors map[string]uint64
-	h.locked(func() { floors = h.settledInDead() })
+	c.locked(func() { floors = c.settledInDead() })
 	if len(floors) == 0 {
 		return nil
 	}
-	if _, err := h.journaledRetained(ctx, false); err != nil { // the same write has the floors
+	if _, err := c.journaledRetained(ctx, false); err != nil { // the same write has the floors
 		return err
 	}
 	for filter, floor := range floors {
-		if err := h.s.Store.Account.Purge(ctx, schema.DeadStream, filter, floor+1); err != nil {
+		if err := c.store.Account.Purge(ctx, schema.DeadStream, filter, floor+1); err != nil {
 			return err
 		}
-		h.locked(func() {
-			if h.space.purgedInDead == nil {
-				h.space.purgedInDead = make(map[string]uint64)
+		c.locked(func() {
+			if c.space.purgedInDead == nil {
+				c.space.purgedInDead = make(map[string]uint64)
 			}
-			h.space.purgedInDead[filter] = floor
+			c.space.purgedInDead[filter] = floor
 		})
 	}
 	return nil
@@ -252,11 +252,11 @@ func (h *Coordinator) purgeSettledInDead(ctx context.Context) error {
 // A target that was added without a position has not consumed the messages that the queue held at that time. They are spared: they are
 // freed only once another group has settled them, or when they expire.
 
-// spared returns the sequence up to which no group here reads the queue. The caller holds h.mu.
-func (h *Coordinator) spared() uint64 {
+// spared returns the sequence up to which no group here reads the queue. The caller holds Coordinator.mu.
+func (c *Coordinator) spared() uint64 {
 	last := uint64(math.MaxUint64)
-	for _, v := range h.liveBuffers {
-		last = min(last, v.Spared())
+	for _, buf := range c.liveBuffers {
+		last = min(last, buf.Spared())
 	}
 	if last == math.MaxUint64 {
 		return 0
@@ -264,29 +264,29 @@ func (h *Coordinator) spared() uint64 {
 	return last
 }
 
-// withoutSpared removes them from the messages that all groups have settled. The caller holds h.mu.
-func (h *Coordinator) withoutSpared(settled groupstate.SeqRanges) groupstate.SeqRanges {
-	if last := h.spared(); last > 0 {
+// withoutSpared removes them from the messages that all groups have settled. The caller holds Coordinator.mu.
+func (c *Coordinator) withoutSpared(settled groupstate.SeqRanges) groupstate.SeqRanges {
+	if last := c.spared(); last > 0 {
 		return settled.Within(last+1, math.MaxUint64)
 	}
 	return settled
 }
 
 // expireSpared removes spared messages that have expired. No group would notice, and they would pin all later ones.
-func (h *Coordinator) expireSpared(ctx context.Context) error {
+func (c *Coordinator) expireSpared(ctx context.Context) error {
 	var spared, removed uint64
-	h.locked(func() { spared, removed = h.spared(), h.space.retained.Removed })
-	if spared <= removed || !h.Q.Trims.Load() {
+	c.locked(func() { spared, removed = c.spared(), c.space.retained.Removed })
+	if spared <= removed || !c.Queue.Trims.Load() {
 		return nil
 	}
-	info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil || info.State.FirstSeq <= removed+1 {
 		return err
 	}
-	first, err := h.s.Store.FirstSeq(ctx, h.Q.Ref) // the leader alone may be corrupt
+	first, err := c.store.FirstSeq(ctx, c.Queue.Ref) // the leader alone may be corrupt
 	if err != nil || first <= removed+1 {
 		return err
 	}
-	h.removeIfServing(min(first-1, spared), groupstate.Expired)
+	c.removeIfServing(min(first-1, spared), groupstate.Expired)
 	return nil
 }

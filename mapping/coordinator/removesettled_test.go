@@ -31,21 +31,21 @@ func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
 	b := a.addGroup(t)
 	a.send(t, "1", "2")
 	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
-	h := a.CoordinatorOf(a.q.Ref.Queue)
-	settled := h.settledByAll()
+	c := a.CoordinatorOf(a.q.Ref.Queue)
+	settled := c.settledByAll()
 	if settled.Count(0) != 2 {
 		t.Fatalf("the first group has settled %v", settled)
 	}
 	got := b.consume(t, 1, 5*time.Second).bodies()
-	if err := h.removeSettled(t.Context(), settled, copied{}); err != nil {
+	if err := c.removeSettled(t.Context(), settled, copied{}); err != nil {
 		t.Fatal(err)
 	}
 	got = append(got, b.consume(t, 1, 5*time.Second).bodies()...)
 	if d := cmp.Diff([]string{"1", "2"}, got); d != "" {
 		t.Errorf("the second group gets (-want +got):\n%s", d)
 	}
-	if e := h.RetainedRange(); e.Removed != 0 {
-		t.Errorf("messages up to %d were removed", e.Removed)
+	if retained := c.RetainedRange(); retained.Removed != 0 {
+		t.Errorf("messages up to %d were removed", retained.Removed)
 	}
 }
 
@@ -62,11 +62,11 @@ func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 	}
 	b.settle(t, b.consume(t, 1, 5*time.Second), 0)
 	enginetest.Wait(t, func() string {
-		e, err := b.retainedRangeOf(t.Context(), b.q)
+		retained, err := b.retainedRangeOf(t.Context(), b.q)
 		if err != nil {
 			return err.Error()
 		}
-		return cmp.Diff(uint64(1), e.Removed)
+		return cmp.Diff(uint64(1), retained.Removed)
 	})
 }
 
@@ -85,10 +85,10 @@ func TestRemovalStartsBeforeTheCoordinatorSeesTheNewSetting(t *testing.T) {
 	a.q.Trims.Store(false) // the notification of the change is late
 	b.StartRemoving(t.Context(), b.q, r)
 	enginetest.Wait(t, func() string {
-		e, err := b.retainedRangeOf(t.Context(), b.q)
+		retained, err := b.retainedRangeOf(t.Context(), b.q)
 		if err != nil {
 			return err.Error()
 		}
-		return cmp.Diff(uint64(1), e.Removed)
+		return cmp.Diff(uint64(1), retained.Removed)
 	})
 }

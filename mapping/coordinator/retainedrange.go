@@ -20,61 +20,63 @@ import (
 // safe at any time, even for a coordinator that has been replaced.
 type RetainedRange journal.RetainedRange
 
-func (e RetainedRange) withCopies(copies groupstate.SeqRanges) RetainedRange {
-	e.Copies, e.Count, e.First = copies, copies.Count(0), 0
+func (retained RetainedRange) withCopies(copies groupstate.SeqRanges) RetainedRange {
+	retained.Copies, retained.Count, retained.First = copies, copies.Count(0), 0
 	if len(copies) > 0 {
-		e.First = copies[0][0]
+		retained.First = copies[0][0]
 	}
-	return e
+	return retained
 }
 
-func (e RetainedRange) summary() RetainedRange {
-	e.Copies = nil
-	return e
+func (retained RetainedRange) summary() RetainedRange {
+	retained.Copies = nil
+	return retained
 }
 
 // followedBy returns the retained range after a journal page.
-func (e RetainedRange) followedBy(p journal.Page) RetainedRange {
+func (retained RetainedRange) followedBy(p journal.Page) RetainedRange {
 	next := RetainedRange(p.RetainedRange)
 	if next.Count > 0 && next.Copies == nil {
-		return next.withCopies(e.Copies)
+		return next.withCopies(retained.Copies)
 	}
 	return next
 }
 
-func (e RetainedRange) equal(other RetainedRange) bool {
-	return e.Removed == other.Removed && e.Epoch == other.Epoch && slices.Equal(e.Copies, other.Copies)
+func (retained RetainedRange) equal(other RetainedRange) bool {
+	return retained.Removed == other.Removed && retained.Epoch == other.Epoch && slices.Equal(retained.Copies, other.Copies)
 }
 
 // excludes reports whether the message has been removed from the queue.
-func (e RetainedRange) excludes(seq uint64) bool { return seq <= e.Removed && !e.Copies.Has(seq) }
+func (retained RetainedRange) excludes(seq uint64) bool {
+	return seq <= retained.Removed && !retained.Copies.Has(seq)
+}
 
 // advance raises Removed for as long as messages are settled or copied, and drops the settled copies.
-func (e RetainedRange) advance(settled, copied groupstate.SeqRanges) RetainedRange {
-	before := e.Removed
+func (retained RetainedRange) advance(settled, copied groupstate.SeqRanges) RetainedRange {
+	before := retained.Removed
 	covered := settled.Union(copied)
 	if covered.Add(1, before); covered.Has(1) {
-		e.Removed = covered[0][1]
+		retained.Removed = covered[0][1]
 	}
-	return e.withCopies(e.Copies.Union(copied.Within(before+1, e.Removed)).Intersect(settled.Gaps(1, e.Removed)))
+	return retained.withCopies(retained.Copies.Union(copied.Within(before+1, retained.Removed)).Intersect(settled.Gaps(1, retained.Removed)))
 }
 
 // firstSeq returns the queue's first sequence, given that of its stream.
-func (e RetainedRange) firstSeq(inStream uint64) uint64 {
+func (retained RetainedRange) firstSeq(inStream uint64) uint64 {
 	switch {
-	case e.Count > 0:
-		return e.First
-	case e.Removed > 0:
-		return max(inStream, e.Removed+1)
+	case retained.Count > 0:
+		return retained.First
+	case retained.Removed > 0:
+		return max(inStream, retained.Removed+1)
 	}
 	return inStream
 }
 
 // Visible converts the sequences and the message count of a queue's stream to those of the queue.
-func (e RetainedRange) Visible(state jetstream.StreamState) jetstream.StreamState {
-	state.LastSeq = max(state.LastSeq, e.Removed)
-	state.Msgs = min(state.Msgs, state.LastSeq-e.Removed) + e.Count
-	state.FirstSeq = e.firstSeq(state.FirstSeq)
+func (retained RetainedRange) Visible(state jetstream.StreamState) jetstream.StreamState {
+	state.LastSeq = max(state.LastSeq, retained.Removed)
+	state.Msgs = min(state.Msgs, state.LastSeq-retained.Removed) + retained.Count
+	state.FirstSeq = retained.firstSeq(state.FirstSeq)
 	return state
 }
 
@@ -84,105 +86,105 @@ func mayHaveRetained(q domain.Queue, r *schema.Record) bool {
 }
 
 // RetainedRange returns the queue's retained range without the list of copies.
-func (h *Coordinator) RetainedRange() RetainedRange { return h.currentRetained().summary() }
+func (c *Coordinator) RetainedRange() RetainedRange { return c.currentRetained().summary() }
 
-func (h *Coordinator) currentRetained() RetainedRange {
-	h.mu.Lock()
-	defer h.unlock()
-	return h.space.retained
+func (c *Coordinator) currentRetained() RetainedRange {
+	c.mu.Lock()
+	defer c.unlock()
+	return c.space.retained
 }
 
-// setRetained changes the retained range, and schedules a journal write for it. The caller holds h.mu.
-func (h *Coordinator) setRetained(e RetainedRange) {
-	s := &h.space
-	if e.equal(s.retained) {
+// setRetained changes the retained range, and schedules a journal write for it. The caller holds Coordinator.mu.
+func (c *Coordinator) setRetained(retained RetainedRange) {
+	s := &c.space
+	if retained.equal(s.retained) {
 		return
 	}
-	changed := !slices.Equal(e.Copies, s.retained.Copies)
-	s.retained, s.listUnsaved, s.sweepDue = e, s.listUnsaved || changed, s.sweepDue || changed || s.unlisted
-	h.mustWrite = true
-	h.wakeWriterSoon()
+	changed := !slices.Equal(retained.Copies, s.retained.Copies)
+	s.retained, s.listUnsaved, s.sweepDue = retained, s.listUnsaved || changed, s.sweepDue || changed || s.unlisted
+	c.mustWrite = true
+	c.wakeWriterSoon()
 }
 
-// retainedToStore returns the retained range for the next journal write. The caller holds h.mu.
-func (h *Coordinator) retainedToStore(snapshot bool) RetainedRange {
-	if !snapshot && !h.space.listUnsaved {
-		return h.space.retained.summary()
+// retainedToStore returns the retained range for the next journal write. The caller holds Coordinator.mu.
+func (c *Coordinator) retainedToStore(snapshot bool) RetainedRange {
+	if !snapshot && !c.space.listUnsaved {
+		return c.space.retained.summary()
 	}
-	h.space.listUnsaved = false
-	return h.space.retained
+	c.space.listUnsaved = false
+	return c.space.retained
 }
 
 // journaledRetained returns the current retained range once the journal has it. With forceWrite it writes even without changes, which
 // fails if this coordinator has been replaced.
-func (h *Coordinator) journaledRetained(ctx context.Context, forceWrite bool) (RetainedRange, error) {
+func (c *Coordinator) journaledRetained(ctx context.Context, forceWrite bool) (RetainedRange, error) {
 	written := make(chan error, 1)
-	var e RetainedRange
-	h.locked(func() {
-		e = h.space.retained
-		if h.endedBy != nil {
-			written <- h.endedBy
+	var retained RetainedRange
+	c.locked(func() {
+		retained = c.space.retained
+		if c.endedBy != nil {
+			written <- c.endedBy
 		} else {
-			h.mustWrite = h.mustWrite || forceWrite
-			h.whenJournaled(func(err error) { written <- err })
+			c.mustWrite = c.mustWrite || forceWrite
+			c.whenJournaled(func(err error) { written <- err })
 		}
 	})
 	select {
 	case err := <-written:
-		return e, err
+		return retained, err
 	case <-ctx.Done():
-		return e, context.Cause(ctx)
+		return retained, context.Cause(ctx)
 	}
 }
 
-// skipRemoved settles the removed messages in a group state that has just begun or changed its position. The caller holds h.mu.
-func (h *Coordinator) skipRemoved(v *readBuffer, o groupstate.Outcome) {
-	if e := h.space.retained; v.kind == domain.Live && v.Floor() < e.Removed {
-		v.FinishAs(e.Copies.Gaps(v.Floor()+1, e.Removed), o)
-		h.recordChange(v)
+// skipRemoved settles the removed messages in a group state that has just begun or changed its position. The caller holds Coordinator.mu.
+func (c *Coordinator) skipRemoved(buf *readBuffer, o groupstate.Outcome) {
+	if retained := c.space.retained; buf.kind == domain.Live && buf.Floor() < retained.Removed {
+		buf.FinishAs(retained.Copies.Gaps(buf.Floor()+1, retained.Removed), o)
+		c.recordChange(buf)
 	}
 }
 
-// removeThrough removes all messages up to last, and gives the unsettled ones an outcome. The caller holds h.mu.
-func (h *Coordinator) removeThrough(last uint64, o groupstate.Outcome) {
-	e := h.space.retained
-	next := e.advance(groupstate.SeqRanges{{1, last}}, nil)
-	if next.equal(e) {
+// removeThrough removes all messages up to last, and gives the unsettled ones an outcome. The caller holds Coordinator.mu.
+func (c *Coordinator) removeThrough(last uint64, o groupstate.Outcome) {
+	retained := c.space.retained
+	next := retained.advance(groupstate.SeqRanges{{1, last}}, nil)
+	if next.equal(retained) {
 		return
 	}
-	for _, g := range h.groups {
+	for _, g := range c.groups {
 		g.buffer(domain.Live).countRemoved(last, o) // while the retained range shows which messages a group that has not begun would get
 	}
-	h.setRetained(next)
-	for g, v := range h.liveBuffers {
-		v.Purged(last)
-		v.dropCache()
-		h.recordChange(v)
+	c.setRetained(next)
+	for g, buf := range c.liveBuffers {
+		buf.Purged(last)
+		buf.dropCache()
+		c.recordChange(buf)
 		g.serve()
 	}
 }
 
-// removeIfServing is removeThrough for a caller that does not hold h.mu. An ended coordinator removes nothing.
-func (h *Coordinator) removeIfServing(last uint64, o groupstate.Outcome) {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy == nil {
-		h.removeThrough(last, o)
+// removeIfServing is removeThrough for a caller that does not hold Coordinator.mu. An ended coordinator removes nothing.
+func (c *Coordinator) removeIfServing(last uint64, o groupstate.Outcome) {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy == nil {
+		c.removeThrough(last, o)
 	}
 }
 
-// recordPurged records that the queue's stream was purged up to last. The caller holds h.mu.
-func (h *Coordinator) recordPurged(last uint64) {
-	if h.Q.Trims.Load() || h.space.retained.Removed > 0 {
-		h.space.purged = max(h.space.purged, last)
-		h.removeThrough(last, groupstate.Skipped)
+// recordPurged records that the queue's stream was purged up to last. The caller holds Coordinator.mu.
+func (c *Coordinator) recordPurged(last uint64) {
+	if c.Queue.Trims.Load() || c.space.retained.Removed > 0 {
+		c.space.purged = max(c.space.purged, last)
+		c.removeThrough(last, groupstate.Skipped)
 	}
 }
 
-// liveBuffers yields the groups that have begun to read the queue. The caller holds h.mu.
-func (h *Coordinator) liveBuffers(yield func(*servedGroup, *readBuffer) bool) {
-	for _, g := range h.groups {
-		if v := g.buffers[domain.Live]; v != nil && v.Started() && !yield(g, v) {
+// liveBuffers yields the groups that have begun to read the queue. The caller holds Coordinator.mu.
+func (c *Coordinator) liveBuffers(yield func(*servedGroup, *readBuffer) bool) {
+	for _, g := range c.groups {
+		if buf := g.buffers[domain.Live]; buf != nil && buf.Started() && !yield(g, buf) {
 			return
 		}
 	}
@@ -192,45 +194,45 @@ func (h *Coordinator) liveBuffers(yield func(*servedGroup, *readBuffer) bool) {
 //
 // They disagree only after a restore, because a backup reads the journal first. Messages that were copied later are
 // added to the retained range, and those that were settled later are removed from it.
-func (h *Coordinator) openRetained(ctx context.Context, r *schema.Record, last journal.Page) error {
-	if !mayHaveRetained(h.Q.Queue, r) {
+func (c *Coordinator) openRetained(ctx context.Context, r *schema.Record, last journal.Page) error {
+	if !mayHaveRetained(c.Queue.Queue, r) {
 		return nil
 	}
-	info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil {
 		return err
 	}
-	e := h.space.retained
-	h.space.purged, h.space.sweepDue = max(info.State.FirstSeq, 1)-1, last.Pending
-	if e.Count == 0 && h.space.purged <= e.Removed {
+	retained := c.space.retained
+	c.space.purged, c.space.sweepDue = max(info.State.FirstSeq, 1)-1, last.Pending
+	if retained.Count == 0 && c.space.purged <= retained.Removed {
 		return nil
 	}
-	stored, err := h.s.Store.ListCopies(ctx, h.Q.Ref.Queue)
+	stored, err := c.store.ListCopies(ctx, c.Queue.Ref.Queue)
 	if err != nil || !stored.Exists {
 		return err
 	}
 	have := groupstate.RangesOf(slices.Sorted(maps.Keys(stored.Subjects)))
-	next := e
-	if e.Epoch != stored.Epoch {
-		next = e.withCopies(e.Copies.Intersect(have))
+	next := retained
+	if retained.Epoch != stored.Epoch {
+		next = retained.withCopies(retained.Copies.Intersect(have))
 		next.Epoch = stored.Epoch
 	}
-	if h.space.purged > e.Removed && len(have) > 0 {
-		first, err := h.s.Store.FirstSeq(ctx, h.Q.Ref) // the leader alone may be corrupt
+	if c.space.purged > retained.Removed && len(have) > 0 {
+		first, err := c.store.FirstSeq(ctx, c.Queue.Ref) // the leader alone may be corrupt
 		if err != nil {
 			return err
 		}
-		next.Removed = max(e.Removed+1, first) - 1
-		next = next.withCopies(next.Copies.Union(have.Within(e.Removed+1, next.Removed)))
+		next.Removed = max(retained.Removed+1, first) - 1
+		next = next.withCopies(next.Copies.Union(have.Within(retained.Removed+1, next.Removed)))
 	}
-	if next.equal(e) {
+	if next.equal(retained) {
 		return nil
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	h.setRetained(next)
-	for _, v := range h.liveBuffers {
-		h.skipRemoved(v, groupstate.Unknown)
+	c.mu.Lock()
+	defer c.unlock()
+	c.setRetained(next)
+	for _, buf := range c.liveBuffers {
+		c.skipRemoved(buf, groupstate.Unknown)
 	}
 	return nil
 }

@@ -25,24 +25,24 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 		return r
 	}
 	for range 1000 {
-		var e RetainedRange
+		var retained RetainedRange
 		for range 5 {
 			settled, copied := some(), some()
-			next := e.advance(settled, copied)
+			next := retained.advance(settled, copied)
 			var left uint64
 			for seq := uint64(1); seq <= last; seq++ {
-				excluded := e.excludes(seq) || seq <= next.Removed && settled.Has(seq)
-				invented := next.Copies.Has(seq) && !e.Copies.Has(seq) && !copied.Has(seq)
+				excluded := retained.excludes(seq) || seq <= next.Removed && settled.Has(seq)
+				invented := next.Copies.Has(seq) && !retained.Copies.Has(seq) && !copied.Has(seq)
 				stopsEarly := seq == next.Removed+1 && (settled.Has(seq) || copied.Has(seq))
 				if next.excludes(seq) != excluded || invented || stopsEarly {
-					t.Fatalf("message %d: %+v with %v settled and %v copied becomes %+v", seq, e, settled, copied, next)
+					t.Fatalf("message %d: %+v with %v settled and %v copied becomes %+v", seq, retained, settled, copied, next)
 				}
 				if !excluded {
 					left++
 				}
 			}
-			if e = next; (Contents{RetainedRange: e}).CountBetween(1, last) != left {
-				t.Fatalf("%+v does not count %d messages", e, left)
+			if retained = next; (Contents{RetainedRange: retained}).CountBetween(1, last) != left {
+				t.Fatalf("%+v does not count %d messages", retained, left)
 			}
 		}
 	}
@@ -81,8 +81,8 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 		err = errors.Join(err, old.copyMessages(ctx, groupstate.SeqRanges{{1, 1}}, &c))
 	}
 	err = errors.Join(err, old.removeSettled(ctx, old.settledByAll(), c))
-	if e, failed := old.journaledRetained(ctx, false); err != nil || failed != nil || e.Count != 1 {
-		t.Fatalf("extent %+v: %v, %v", e, err, failed)
+	if retained, failed := old.journaledRetained(ctx, false); err != nil || failed != nil || retained.Count != 1 {
+		t.Fatalf("extent %+v: %v, %v", retained, err, failed)
 	}
 	last, seq, err := b.lastPage(ctx, id)
 	if err != nil {

@@ -19,11 +19,11 @@ import (
 func dropNext(t *testing.T, a testNode) chan<- string {
 	t.Helper()
 	lose := make(chan string, 1)
-	if err := a.n.requestSub.Unsubscribe(); err != nil {
+	if err := a.node.requestSub.Unsubscribe(); err != nil {
 		t.Fatal(err)
 	}
 	var err error
-	a.n.requestSub, err = a.control.Subscribe(peer.Subject(a.n.Name()), func(m *nats.Msg) {
+	a.node.requestSub, err = a.control.Subscribe(peer.Subject(a.node.Name()), func(m *nats.Msg) {
 		which := ""
 		if m.Header.Get("Topic") != "" {
 			select {
@@ -37,7 +37,7 @@ func dropNext(t *testing.T, a testNode) chan<- string {
 		case "response":
 			m.Reply = "node.nobody"
 		}
-		a.n.server.Receive(m)
+		a.node.server.Receive(m)
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestLostProbeIsRetried(t *testing.T) {
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string { // until the subscription has reached the other NATS server
-		if !b.n.peers.Coordinates(t.Context(), node, b.q.Ref) {
+		if !b.node.peers.Coordinates(t.Context(), node, b.q.Ref) {
 			if n, _ := sub.Delivered(); n == 0 {
 				return "no responders"
 			}
@@ -112,11 +112,11 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 		_, err := Call(t.Context(), b.Manager, b.q, MethodMove, MoveRequest{Group: b.group, Kind: domain.Live, Seq: 1})
 		moved <- err
 	}()
-	h := a.CoordinatorOf(a.q.Ref.Queue)
+	c := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		if h.group(a.group).buffer(domain.Live).Gen() == 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.group(a.group).buffer(domain.Live).Gen() == 0 {
 			return "the group has not moved"
 		}
 		return ""
@@ -238,11 +238,11 @@ func TestUndeliveredRequestIsNotMarkedAsRetry(t *testing.T) {
 		a.send(t, "released")
 		first := a.consume(t, 1, 5*time.Second)
 		settle := func(got ...receivedBatch) (settleResults, error) {
-			w := SettleRequest{Group: b.group, Kind: domain.Live}
+			request := SettleRequest{Group: b.group, Kind: domain.Live}
 			for i, g := range got {
-				w.All = append(w.All, Delivery{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Until: g.Deadline, Success: i > 0, Release: i == 0})
+				request.All = append(request.All, Delivery{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Until: g.Deadline, Success: i > 0, Release: i == 0})
 			}
-			return Call(t.Context(), b.Manager, b.q, MethodSettle, w)
+			return Call(t.Context(), b.Manager, b.q, MethodSettle, request)
 		}
 		if out, err := settle(first); err != nil || out.Rejected[0] != accepted {
 			t.Fatalf("the message is not requeued: %+v, %v", out, err)
@@ -250,9 +250,9 @@ func TestUndeliveredRequestIsNotMarkedAsRetry(t *testing.T) {
 		second := a.consume(t, 1, 5*time.Second)
 		a.end()
 		if nodeStops {
-			a.n.Disconnect()
+			a.node.Disconnect()
 			enginetest.Wait(t, func() string {
-				if _, err := b.control.Request(peer.Subject(a.n.Name()), nil, time.Second); !errors.Is(err, nats.ErrNoResponders) {
+				if _, err := b.control.Request(peer.Subject(a.node.Name()), nil, time.Second); !errors.Is(err, nats.ErrNoResponders) {
 					return fmt.Sprintf("the node seems to be there: %v", err)
 				}
 				return ""

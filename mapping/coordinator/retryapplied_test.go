@@ -41,11 +41,11 @@ func wantResults[Q any](t *testing.T, n testNode, m method[Q, settleResults], re
 }
 
 // retryOf returns what Ask sends after an attempt without a response.
-func retryOf[Q, A any](m method[Q, A], request Q, elapsed time.Duration) Q {
-	if m.retry == nil {
+func retryOf[Q, A any](op method[Q, A], request Q, elapsed time.Duration) Q {
+	if op.retry == nil {
 		return request
 	}
-	return m.retry(request, elapsed, true)
+	return op.retry(request, elapsed, true)
 }
 
 // A coordinator can fail after it has journaled a request. Its successor must give the retry the same result.
@@ -70,12 +70,12 @@ func TestRetryAfterFailoverRepeatsTheAcknowledgement(t *testing.T) {
 			t.Run(fmt.Sprint(mode, " ", c.name), func(t *testing.T) {
 				t.Parallel()
 				a, b, got := receiveFour(t, mode)
-				w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: c.stopped, Each: c.each, All: got.successes(c.places...)}
-				w.All[len(w.All)-1].Success = !c.lastFails
-				want := settleResults{Settled: settled, Rejected: make([]rejection, len(w.All))}
-				wantResults(t, a, MethodSettle, w, want)
+				request := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: c.stopped, Each: c.each, All: got.successes(c.places...)}
+				request.All[len(request.All)-1].Success = !c.lastFails
+				want := settleResults{Settled: settled, Rejected: make([]rejection, len(request.All))}
+				wantResults(t, a, MethodSettle, request, want)
 				a.end()
-				wantResults(t, b, MethodSettle, retryOf(MethodSettle, w, 0), want)
+				wantResults(t, b, MethodSettle, retryOf(MethodSettle, request, 0), want)
 			})
 		}
 	}
@@ -86,10 +86,10 @@ func TestRetryInOrderIsRejectedIfAnotherRequestRequeuedIt(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		a, _, got := receiveFour(t, mode)
-		w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: true, All: got.successes(0, 1)}
-		wantResults(t, a, MethodSettle, w, settleResults{Rejected: []rejection{accepted, accepted}})
-		w.Stopped = false
-		wantResults(t, a, MethodSettle, retryOf(MethodSettle, w, 0), settleResults{Rejected: []rejection{deliveryEnded, deliveryEnded}})
+		request := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: true, All: got.successes(0, 1)}
+		wantResults(t, a, MethodSettle, request, settleResults{Rejected: []rejection{accepted, accepted}})
+		request.Stopped = false
+		wantResults(t, a, MethodSettle, retryOf(MethodSettle, request, 0), settleResults{Rejected: []rejection{deliveryEnded, deliveryEnded}})
 	}
 }
 
@@ -100,34 +100,34 @@ func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 		t.Run(fmt.Sprint(mode, " the old handle expires meanwhile"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
-			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(0), Until: []int64{time.Now().Add(time.Hour).UnixMilli()}}
-			wantResults(t, a, MethodExtend, x, ok)
+			request := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(0), Until: []int64{time.Now().Add(time.Hour).UnixMilli()}}
+			wantResults(t, a, MethodExtend, request, ok)
 			a.end()
-			x.All[0].Until = time.Now().UnixMilli()
-			wantResults(t, b, MethodExtend, x, settleResults{Rejected: []rejection{handleExpired}})
-			wantResults(t, b, MethodExtend, retryOf(MethodExtend, x, time.Minute), ok)
+			request.All[0].Until = time.Now().UnixMilli()
+			wantResults(t, b, MethodExtend, request, settleResults{Rejected: []rejection{handleExpired}})
+			wantResults(t, b, MethodExtend, retryOf(MethodExtend, request, time.Minute), ok)
 		})
 		t.Run(fmt.Sprint(mode, " the new timeout expires meanwhile"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
-			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(3), Until: []int64{time.Now().UnixMilli()}}
-			wantResults(t, a, MethodExtend, x, ok)
+			request := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(3), Until: []int64{time.Now().UnixMilli()}}
+			wantResults(t, a, MethodExtend, request, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
-			wantResults(t, b, MethodExtend, x, settleResults{Rejected: []rejection{deliveryEnded}})
-			wantResults(t, b, MethodExtend, retryOf(MethodExtend, x, 0), ok)
+			wantResults(t, b, MethodExtend, request, settleResults{Rejected: []rejection{deliveryEnded}})
+			wantResults(t, b, MethodExtend, retryOf(MethodExtend, request, 0), ok)
 			b.settle(t, next, 0)
 		})
 		t.Run(fmt.Sprint(mode, " SQS timeout of zero"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
-			w := UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: got.batch, Seq: got.Messages[3].Seq, Gen: got.Gen}}}
-			wantResults(t, a, MethodApplyHandles, w, ok)
+			request := UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: got.batch, Seq: got.Messages[3].Seq, Gen: got.Gen}}}
+			wantResults(t, a, MethodApplyHandles, request, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
-			wantResults(t, b, MethodApplyHandles, retryOf(MethodApplyHandles, w, 0), ok)
+			wantResults(t, b, MethodApplyHandles, retryOf(MethodApplyHandles, request, 0), ok)
 			// The retry has left the next delivery in flight.
 			wantResults(t, b, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, All: next.successes(0)}, settleResults{Settled: 1, Rejected: ok.Rejected})
 		})

@@ -17,7 +17,7 @@ type route struct {
 	revision  uint32
 	filterSum uint64
 	topic     map[string]string // the Queue.SQS of the queue at this revision; only targets use it
-	g         *servedGroup
+	group     *servedGroup
 	ctx       context.Context // ends with the revision, the group or the coordinator
 	cancel    context.CancelFunc
 	failures  filterFailures
@@ -31,14 +31,14 @@ func (g *servedGroup) revision() uint32 {
 	return 0
 }
 
-// setRoute reports whether the revision was newer than the group's. The caller holds h.mu.
+// setRoute reports whether the revision was newer than the group's. The caller holds Coordinator.mu.
 func (g *servedGroup) setRoute(revision uint32, routing domain.Routing, topic map[string]string) bool {
 	if revision <= g.revision() {
 		return false
 	}
-	r := &route{revision: revision, filterSum: proof.FilterSum(routing), topic: topic, g: g}
-	r.ctx, r.cancel = context.WithCancel(g.h.base)
-	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Store.Memory, Compile: g.compile, OnFailure: r.recordFailure})
+	r := &route{revision: revision, filterSum: proof.FilterSum(routing), topic: topic, group: g}
+	r.ctx, r.cancel = context.WithCancel(g.coord.base)
+	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.coord.store.Memory, Compile: g.compile, OnFailure: r.recordFailure})
 	g.route.Swap(r).stop()
 	g.buffer(domain.Live).recordFilter()
 	g.applyPolicy(routing.Delivery)
@@ -46,7 +46,7 @@ func (g *servedGroup) setRoute(revision uint32, routing domain.Routing, topic ma
 }
 
 func (g *servedGroup) compile(r domain.Routing) (forward.Selector, error) {
-	return forward.Compile(g.ref, g.h.Q.Mode, r, g.h.s.n.Targets.CompileSubscription)
+	return forward.Compile(g.ref, g.coord.Queue.Mode, r, g.coord.node.Targets.CompileSubscription)
 }
 
 // stop cancels the evaluations of a route, which can be nil, and releases its memory.
@@ -63,25 +63,25 @@ type filtered struct {
 }
 
 // filterRead applies a group's filter to the first n messages; the others must be read again. A group with a target queue filters after the
-// lease instead, so that a change covers its whole backlog. The caller does not hold h.mu.
-func (v *readBuffer) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
-	r := v.g.route.Load()
+// lease instead, so that a change covers its whole backlog. The caller does not hold Coordinator.mu.
+func (buf *readBuffer) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
+	r := buf.group.route.Load()
 	f.route = r
-	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != domain.Live {
+	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || buf.kind != domain.Live {
 		return len(got), f, nil
 	}
 	s, err := r.Selector()
 	if err == nil {
-		n, f.rejected, err = v.g.h.s.slots.FilterPrefix(r.ctx, s, got)
+		n, f.rejected, err = buf.group.coord.manager.slots.FilterPrefix(r.ctx, s, got)
 	}
-	if err != nil && v.g.route.Load() != r { // the change has cancelled the evaluation
-		return v.filterRead(got)
+	if err != nil && buf.group.route.Load() != r { // the change has cancelled the evaluation
+		return buf.filterRead(got)
 	}
 	return n, f, err
 }
 
 // skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
-func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
+func (buf *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	if f.route == nil || !f.route.Target.Unconfirmed() {
 		return
 	}
@@ -91,14 +91,14 @@ func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 			missed.Add(m.Seq, m.Seq)
 		}
 	}
-	v.FinishAs(missed, groupstate.Skipped)
+	buf.FinishAs(missed, groupstate.Skipped)
 }
 
 // recordReplacedFilter keeps the counters from crediting the current filter with messages that its predecessor has just decided on.
-func (v *readBuffer) recordReplacedFilter(f filtered) {
-	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
-		v.RecordFilter(0, false)
-		v.recordFilter()
+func (buf *readBuffer) recordReplacedFilter(f filtered) {
+	if r := buf.group.route.Load(); buf.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
+		buf.RecordFilter(0, false)
+		buf.recordFilter()
 	}
 }
 

@@ -31,9 +31,9 @@ func (s testNode) storeSilently(t *testing.T, messages ...domain.Message) {
 func (s testNode) awaitLine(t *testing.T, met func(*readBuffer) bool) {
 	t.Helper()
 	enginetest.Wait(t, func() (problem string) {
-		s.withLine(func(v *readBuffer) {
-			if v.reading || !met(v) {
-				problem = fmt.Sprintf("the line is at %d, reading: %t", v.ReadFrom(), v.reading)
+		s.withLine(func(buf *readBuffer) {
+			if buf.reading || !met(buf) {
+				problem = fmt.Sprintf("the line is at %d, reading: %t", buf.ReadFrom(), buf.reading)
 			}
 		})
 		return problem
@@ -79,13 +79,13 @@ func TestExpiredMessagesAreSkippedTogether(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.sendKeyed(t, "old", n)
 	a.settle(t, a.await(t, 1), 0)
-	a.awaitLine(t, func(v *readBuffer) bool { return v.ReadFrom() > n })
+	a.awaitLine(t, func(buf *readBuffer) bool { return buf.ReadFrom() > n })
 	a.expireAll(t)
 	before := a.Store.Account.Conn.Stats().OutMsgs
 	if got := a.consume(t, 1, 0).bodies(); len(got) > 0 {
 		t.Errorf("received expired messages %v", got)
 	}
-	a.awaitLine(t, func(v *readBuffer) bool { return v.Floor() == n })
+	a.awaitLine(t, func(buf *readBuffer) bool { return buf.Floor() == n })
 	if requests := a.Store.Account.Conn.Stats().OutMsgs - before; requests > n/2 {
 		t.Errorf("skipping %d messages took %d requests", n, requests)
 	}
@@ -102,8 +102,8 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			a.expireAll(t)
 			if !takeover {
 				a.consume(t, 1, 0)
-				a.awaitLine(t, func(v *readBuffer) bool {
-					known, _ := v.KnownFrom(0)
+				a.awaitLine(t, func(buf *readBuffer) bool {
+					known, _ := buf.KnownFrom(0)
 					return known == 0
 				})
 			}
@@ -144,7 +144,7 @@ func TestAShortPollFindsAnUnannouncedMessage(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	a.storeSilently(t, domain.Message{Payload: []byte("m")})
-	a.withLine(func(v *readBuffer) { v.endSeen = time.Now().Add(-recheck) })
+	a.withLine(func(buf *readBuffer) { buf.endSeen = time.Now().Add(-recheck) })
 	if got := a.consume(t, 1, 0).bodies(); len(got) != 1 {
 		t.Errorf("received %v", got)
 	}
@@ -177,14 +177,16 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 	pair := []domain.Message{{Payload: []byte(strings.Repeat("a", 50_000)), GroupKey: "a"}, {Payload: []byte("b"), GroupKey: "b"}}
 	a.storeSilently(t, slices.Repeat(pair, n)...)
 	inFlight := a.await(t, 1)
-	a.withLine(func(v *readBuffer) { v.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
+	a.withLine(func(buf *readBuffer) {
+		buf.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli())
+	})
 	for left := n; left > 0; {
 		got := a.await(t, min(left, 10))
 		a.settle(t, got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}[:len(got.Messages)]...)
 		left -= len(got.Messages)
 		size := 0
-		a.withLine(func(v *readBuffer) {
-			for _, b := range v.bodies {
+		a.withLine(func(buf *readBuffer) {
+			for _, b := range buf.bodies {
 				size += len(b.Payload)
 			}
 		})

@@ -21,35 +21,35 @@ type MoveRequest struct {
 	Skip   bool           `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
 }
 
-func (h *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
-	g := h.group(m.Group)
-	v := g.buffer(m.Kind)
+func (c *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
+	g := c.group(m.Group)
+	buf := g.buffer(m.Kind)
 	switch {
 	case m.Purged:
-		if v.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
-			v.countRemoved(m.Seq-1, groupstate.Skipped)
-			h.recordPurged(m.Seq - 1)
+		if buf.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
+			buf.countRemoved(m.Seq-1, groupstate.Skipped)
+			c.recordPurged(m.Seq - 1)
 		}
 		if m.Kind == domain.Redriven {
-			v.begin(origin{})
+			buf.begin(origin{})
 		}
-		if v.Started() {
-			v.Purged(m.Seq - 1)
+		if buf.Started() {
+			buf.Purged(m.Seq - 1)
 		}
 	default:
 		g.closeFeed() // nothing may be read until the next poll has chosen the tags
-		v.seek(m)
-		v.Choose(groupstate.MessageTags{Chosen: m.Chosen})
+		buf.seek(m)
+		buf.Choose(groupstate.MessageTags{Chosen: m.Chosen})
 		g.failPolls(domain.Live, ErrMoved)
 	}
-	v.dropCache()
-	h.changed[v.name] = v.State
-	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+	buf.dropCache()
+	c.changed[buf.name] = buf.State
+	c.whenJournaled(func(err error) { respond(struct{}{}, err) })
 	g.serve()
 }
 
 // dropCache empties the group state's cache, so that the messages are read again. Their delivery state stays.
-func (v *readBuffer) dropCache() {
-	v.dropBodies()
-	v.endSeen = time.Time{}
+func (buf *readBuffer) dropCache() {
+	buf.dropBodies()
+	buf.endSeen = time.Time{}
 }

@@ -24,18 +24,18 @@ const (
 
 // serve expires visibility timeouts, and delivers to the waiting polls. It follows every change that can make a message deliverable.
 func (g *servedGroup) serve() {
-	if g.h.endedBy != nil || g.h.opening {
+	if g.coord.endedBy != nil || g.coord.opening {
 		return
 	}
 	now := time.Now()
-	for _, v := range g.buffers {
-		g.applySettings(v)
-		before := v.Out()
-		v.Tick(now.UnixMilli(), reasonExpired)
-		if v.Out() != before {
-			g.h.recordChange(v)
+	for _, buf := range g.buffers {
+		g.applySettings(buf)
+		before := buf.Out()
+		buf.Tick(now.UnixMilli(), reasonExpired)
+		if buf.Out() != before {
+			g.coord.recordChange(buf)
 		}
-		g.startDeadLettering(v)
+		g.startDeadLettering(buf)
 	}
 	for kind, polls := range g.polls {
 		var left []*poll
@@ -67,65 +67,65 @@ func (g *servedGroup) serve() {
 
 // deliverTo leases a batch to a poll, and responds. If no messages are cached, it starts a read and returns false.
 func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
-	for _, v := range g.buffersFor(p) {
-		if v.InGrace() {
-			v.EndGrace(now.UnixMilli())
-			g.startDeadLettering(v)
+	for _, buf := range g.buffersFor(p) {
+		if buf.InGrace() {
+			buf.EndGrace(now.UnixMilli())
+			g.startDeadLettering(buf)
 		}
-		seqs, wait := v.nextBatch(p, now)
-		if v.kind != domain.Dead {
+		seqs, wait := buf.nextBatch(p, now)
+		if buf.kind != domain.Dead {
 			g.prefetchFresh(now)
 		}
-		if wait && len(seqs) == 0 && g.h.canSkipScan(v, now) {
-			v.wantsMore, wait = false, len(v.withoutBody) > 0
+		if wait && len(seqs) == 0 && g.coord.canSkipScan(buf, now) {
+			buf.wantsMore, wait = false, len(buf.withoutBody) > 0
 		}
 		if wait {
-			g.startReading(v)
+			g.startReading(buf)
 			if now.Before(p.until) || g.awaitsRead(p) {
 				return false
 			}
-			if v.kind == domain.Redriven && v.Ordered() && v.isScanning(p) {
+			if buf.kind == domain.Redriven && buf.Ordered() && buf.isScanning(p) {
 				return false // a live message could overtake an unread redriven one
 			}
-			seqs = v.inMemory(seqs) // the poll has timed out, so it gets a partial batch
+			seqs = buf.inMemory(seqs) // the poll has timed out, so it gets a partial batch
 		}
-		if len(seqs) == 0 && v.BlocksPeer() && v.mayHaveUnread() {
+		if len(seqs) == 0 && buf.BlocksPeer() && buf.mayHaveUnread() {
 			return false // a live message could overtake a redriven one that there is no capacity for
 		}
 		if len(seqs) == 0 {
 			continue
 		}
-		if g.awaitsEarlyWrite(v, now) {
+		if g.awaitsEarlyWrite(buf, now) {
 			return false
 		}
 		g.ackSpeed.prompt = false
 		deadline := now.Add(p.request.AckWait).UnixMilli()
 		if p.request.ReleaseOnTimeout {
-			v.Lend(p.request.id(), now.UnixMilli(), deadline, seqs)
+			buf.Lend(p.request.id(), now.UnixMilli(), deadline, seqs)
 		} else {
-			v.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
+			buf.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
 		}
-		out := g.grantBatch(v, p, deadline)
-		needsJournal := g.chargeLease(v, p, len(seqs), now)
-		mayPrecede := v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough()
+		out := g.grantBatch(buf, p, deadline)
+		needsJournal := g.chargeLease(buf, p, len(seqs), now)
+		mayPrecede := buf.kind == domain.Live && (g.coord.Queue.Mode == domain.Normal || g.forwarder != nil) && g.coord.isExclusive(now) && !g.coord.writesThrough()
 		if mayPrecede && (!needsJournal || g.useReservation(&out, now)) {
-			g.recordUnsavedLeases(v, len(seqs))
-			g.h.early.attempts = 0
+			g.recordUnsavedLeases(buf, len(seqs))
+			g.coord.early.attempts = 0
 			g.ackSpeed.responded.Store(now.UnixMilli())
 			p.respond(out, nil)
 		} else {
-			g.h.changed[v.name] = v.State
-			g.h.whenJournaled(func(err error) {
+			g.coord.changed[buf.name] = buf.State
+			g.coord.whenJournaled(func(err error) {
 				journaled := time.Now().UnixMilli()
 				out.Late = p.isLate(deadline, journaled)
 				g.ackSpeed.responded.Store(journaled)
 				p.respond(out, err)
 			})
 		}
-		g.startRefill(v)
-		if v.wantsReadAhead() && v.canReadMore() {
-			v.wantsMore = true
-			g.startReading(v)
+		g.startRefill(buf)
+		if buf.wantsReadAhead() && buf.canReadMore() {
+			buf.wantsMore = true
+			g.startReading(buf)
 		}
 		return true
 	}
@@ -134,17 +134,17 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 
 // prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a read.
 func (g *servedGroup) prefetchFresh(now time.Time) {
-	if v := g.buffer(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
-		v.prefetch = true
-		g.startReading(v)
+	if buf := g.buffer(domain.Live); buf.NeedsFresh() && buf.canReadMore() && !g.coord.canSkipScan(buf, now) {
+		buf.prefetch = true
+		g.startReading(buf)
 	}
 }
 
 // awaitsRead reports whether a poll must outlast its timeout for a read in progress: no read has succeeded since it arrived,
 // or the read may return messages for it. An empty response would be wrong while the stream is unreadable.
 func (g *servedGroup) awaitsRead(p *poll) bool {
-	return slices.ContainsFunc(g.buffersFor(p), func(v *readBuffer) bool {
-		return v.reading && (v.lastRead.Before(p.arrivedAt) || len(v.withoutBody) > 0 || v.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
+	return slices.ContainsFunc(g.buffersFor(p), func(buf *readBuffer) bool {
+		return buf.reading && (buf.lastRead.Before(p.arrivedAt) || len(buf.withoutBody) > 0 || buf.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
 	})
 }
 
@@ -160,15 +160,15 @@ func (g *servedGroup) hasOverduePoll() bool {
 
 // emptyPollError returns the error for a poll that gets no messages although there may be some.
 func (g *servedGroup) emptyPollError(p *poll) error {
-	for _, v := range g.buffersFor(p) {
+	for _, buf := range g.buffersFor(p) {
 		switch {
-		case v.readFailed:
+		case buf.readFailed:
 			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
-		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
-		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the group state
-		case v.Full() && !v.AtLimit():
+		case buf.Ordered() && !buf.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
+		case buf.backsOff() && buf.HasDelayed(): // the policy holds back the messages that fill the group state
+		case buf.Full() && !buf.AtLimit():
 			return errNoRoom
-		case v.Full():
+		case buf.Full():
 			return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", groupstate.MaxKnown)
 		}
 	}
@@ -176,15 +176,15 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 }
 
 // grantBatch returns the response for a leased batch, and removes its messages from the cache.
-func (g *servedGroup) grantBatch(v *readBuffer, p *poll, deadline int64) LeasedBatch {
-	v.delivered = true
-	all, _ := v.Leased(p.request.id())
-	out := v.leasedBatch(p, p.request.id(), all, deadline)
+func (g *servedGroup) grantBatch(buf *readBuffer, p *poll, deadline int64) LeasedBatch {
+	buf.delivered = true
+	all, _ := buf.Leased(p.request.id())
+	out := buf.leasedBatch(p, p.request.id(), all, deadline)
 	for _, d := range all {
-		out.Messages = append(out.Messages, leasedMessage{d, v.bodies[d.Seq].Message})
-		v.dropBody(d.Seq)
+		out.Messages = append(out.Messages, leasedMessage{d, buf.bodies[d.Seq].Message})
+		buf.dropBody(d.Seq)
 	}
-	v.recordSources(out.Messages)
+	buf.recordSources(out.Messages)
 	return out
 }
 
@@ -196,11 +196,11 @@ func (g *servedGroup) setTimer(now time.Time) {
 			next = d
 		}
 	}
-	for _, v := range g.buffers {
-		if at := v.Wakes(); at > 0 {
+	for _, buf := range g.buffers {
+		if at := buf.Wakes(); at > 0 {
 			sooner(time.UnixMilli(at).Sub(now))
 		}
-		if oldest, at := v.nextExpiryCheck(); oldest != 0 && at.After(now) && len(g.polls[v.pollKind()]) > 0 {
+		if oldest, at := buf.nextExpiryCheck(); oldest != 0 && at.After(now) && len(g.polls[buf.pollKind()]) > 0 {
 			sooner(at.Sub(now))
 		}
 	}
@@ -220,7 +220,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 		g.timer.Stop()
 	case next == 0:
 	case g.timer == nil:
-		g.timer = g.h.afterFunc(next, g.recheck)
+		g.timer = g.coord.afterFunc(next, g.recheck)
 	default:
 		g.timer.Reset(next)
 	}
@@ -228,9 +228,9 @@ func (g *servedGroup) setTimer(now time.Time) {
 
 // recheck serves the group, and checks for new messages unless it has done so recently.
 func (g *servedGroup) recheck() {
-	for _, v := range g.buffers {
-		if time.Since(v.endSeen) >= recheck {
-			v.endSeen = time.Time{}
+	for _, buf := range g.buffers {
+		if time.Since(buf.endSeen) >= recheck {
+			buf.endSeen = time.Time{}
 		}
 	}
 	g.serve()
@@ -239,12 +239,12 @@ func (g *servedGroup) recheck() {
 // newMessages records that some kinds have new messages. Frequent calls keep the timer from firing, so it rechecks the others too.
 func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	now := time.Now()
-	for kind, v := range g.buffers {
+	for kind, buf := range g.buffers {
 		if slices.Contains(kinds, kind) {
-			v.endSeen, v.announcedAt = time.Time{}, now
-			v.shortRead = v.shortRead && kind != domain.Live // the consumer may have delivered only some of them
-		} else if now.Sub(v.endSeen) >= recheck {
-			v.endSeen = time.Time{}
+			buf.endSeen, buf.announcedAt = time.Time{}, now
+			buf.shortRead = buf.shortRead && kind != domain.Live // the consumer may have delivered only some of them
+		} else if now.Sub(buf.endSeen) >= recheck {
+			buf.endSeen = time.Time{}
 		}
 	}
 	if g.forwarder != nil {
@@ -265,8 +265,8 @@ func (g *servedGroup) endPolls(err error) {
 	}
 	g.closeFeed()
 	g.releaseState()
-	for _, v := range g.buffers {
-		v.dropBodies()
+	for _, buf := range g.buffers {
+		buf.dropBodies()
 	}
 	if g.sweeper != nil && g.sweeper.Stop() {
 		g.sweeper = nil
@@ -288,13 +288,13 @@ func (g *servedGroup) cancel(kind domain.Kind, batch []byte) {
 			return
 		}
 	}
-	for _, v := range g.buffers {
-		if v.Repeated(batchNumber(batch)) { // the client has it from its retry
+	for _, buf := range g.buffers {
+		if buf.Repeated(batchNumber(batch)) { // the client has it from its retry
 			continue
 		}
-		before := v.Out()
-		if v.ReturnBatch(batchNumber(batch)); v.Out() != before {
-			g.h.recordChange(v)
+		before := buf.Out()
+		if buf.ReturnBatch(batchNumber(batch)); buf.Out() != before {
+			g.coord.recordChange(buf)
 		}
 	}
 	g.serve()

@@ -24,9 +24,9 @@ type SettleRequest struct {
 	Ago   time.Duration `json:"ago,omitempty"`
 }
 
-func (w SettleRequest) retry(elapsed time.Duration, mayBeApplied bool) SettleRequest {
-	w.Again, w.Ago = w.Again || mayBeApplied, elapsed
-	return w
+func (request SettleRequest) retry(elapsed time.Duration, mayBeApplied bool) SettleRequest {
+	request.Again, request.Ago = request.Again || mayBeApplied, elapsed
+	return request
 }
 
 // Delivery identifies one delivery of a message, and says what the client did with it.
@@ -94,17 +94,17 @@ var errHandleReset = errcode.Errorf(errcode.HandleInvalid, "the consumer group's
 
 // checkDelivery reports whether a delivery is still in flight, and why it must be rejected. A delivery that its own receipt
 // handle has settled is neither in flight nor rejected, so a retried acknowledgement succeeds.
-func (v *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight bool, cause rejection) {
+func (buf *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight bool, cause rejection) {
 	if o.Until <= requested.UnixMilli() {
 		return false, handleExpired
 	}
-	if o.Gen != v.Gen() && !(o.Gen == 0 && v.Knows(batchNumber(o.Batch))) { // receipt handles of earlier versions have no generation
+	if o.Gen != buf.Gen() && !(o.Gen == 0 && buf.Knows(batchNumber(o.Batch))) { // receipt handles of earlier versions have no generation
 		return false, positionReset
 	}
-	if o.Success && v.CanSettleUnknown(batchNumber(o.Batch), o.Seq) && (o.Count == 0 || v.FailuresOf(o.Seq) < int(o.Count)) {
+	if o.Success && buf.CanSettleUnknown(batchNumber(o.Batch), o.Seq) && (o.Count == 0 || buf.FailuresOf(o.Seq) < int(o.Count)) {
 		return true, accepted
 	}
-	switch v.Fate(batchNumber(o.Batch), o.Seq) {
+	switch buf.Fate(batchNumber(o.Batch), o.Seq) {
 	case groupstate.Held:
 		return true, accepted
 	case groupstate.Failed:
@@ -112,78 +112,78 @@ func (v *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight bo
 	case groupstate.Ended:
 		return false, deliveryEnded
 	}
-	if !o.Success && !v.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
+	if !o.Success && !buf.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
 		return false, handleUsed
 	}
 	return false, accepted
 }
 
 // settle applies a request, and responds once the journal has it.
-func (h *Coordinator) settle(w SettleRequest, respond func(settleResults, error)) {
-	g := h.group(w.Group)
-	v := g.buffer(w.Kind)
-	g.applySettings(v)
-	v.Tick(time.Now().UnixMilli(), reasonExpired)
-	out := settleResults{Rejected: make([]rejection, len(w.All))}
-	inFlight := make([]bool, len(w.All))
-	ordered := v.kind != domain.Live || h.Q.Mode != domain.Normal
+func (c *Coordinator) settle(request SettleRequest, respond func(settleResults, error)) {
+	g := c.group(request.Group)
+	buf := g.buffer(request.Kind)
+	g.applySettings(buf)
+	buf.Tick(time.Now().UnixMilli(), reasonExpired)
+	out := settleResults{Rejected: make([]rejection, len(request.All))}
+	inFlight := make([]bool, len(request.All))
+	ordered := buf.kind != domain.Live || c.Queue.Mode != domain.Normal
 	valid := true
-	for i, o := range w.All {
-		inFlight[i], out.Rejected[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
-		valid = valid && (out.Rejected[i] == accepted || w.Again && v.endedByFirstAttempt(w, i, out.Rejected[i], ordered))
+	for i, o := range request.All {
+		inFlight[i], out.Rejected[i] = buf.checkDelivery(o, time.Now().Add(-request.Ago))
+		valid = valid && (out.Rejected[i] == accepted || request.Again && buf.endedByFirstAttempt(request, i, out.Rejected[i], ordered))
 	}
-	h.writeBeforeRejecting(out)
-	if w.Again && valid && !w.Each {
+	c.writeBeforeRejecting(out)
+	if request.Again && valid && !request.Each {
 		clear(out.Rejected)
 	}
 	switch {
-	case w.Each:
+	case request.Each:
 		var failures []Delivery
-		for i, o := range w.All {
+		for i, o := range request.All {
 			switch {
 			case inFlight[i] && o.Success:
-				v.Settle(batchNumber(o.Batch), o.Seq)
+				buf.Settle(batchNumber(o.Batch), o.Seq)
 			case inFlight[i]:
 				failures = append(failures, o)
 			case !o.Success && out.Rejected[i] == alreadyFailed:
 				out.Rejected[i] = accepted // a retry; the failure has been counted
 			}
 		}
-		v.fail(failures)
+		buf.fail(failures)
 	case !valid:
 	case !ordered:
-		out.Settled = v.settleUpToFailure(w, inFlight)
+		out.Settled = buf.settleUpToFailure(request, inFlight)
 	default:
-		out.Settled = v.settleInOrder(w, inFlight)
+		out.Settled = buf.settleInOrder(request, inFlight)
 	}
-	for i, o := range w.All {
-		if !w.Again && o.Success && !inFlight[i] && out.Rejected[i] == accepted && (w.Each || i < out.Settled) {
+	for i, o := range request.All {
+		if !request.Again && o.Success && !inFlight[i] && out.Rejected[i] == accepted && (request.Each || i < out.Settled) {
 			out.Repeated++
 		}
 	}
-	h.changed[v.name] = v.State
-	g.recordSettled(v)
-	g.startDeadLettering(v)
-	h.respondAfterDeadLetters(v, w, func(err error) { respond(out, err) })
+	c.changed[buf.name] = buf.State
+	g.recordSettled(buf)
+	g.startDeadLettering(buf)
+	c.respondAfterDeadLetters(buf, request, func(err error) { respond(out, err) })
 	g.serve()
 }
 
 // endedByFirstAttempt reports whether the first attempt of a retried request may have caused the rejection of delivery i. A
 // group state keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
-func (v *readBuffer) endedByFirstAttempt(w SettleRequest, i int, cause rejection, ordered bool) bool {
-	requeued := cause == deliveryEnded && v.Knows(batchNumber(w.All[i].Batch))
-	if slices.ContainsFunc(w.All[:i+1], func(o Delivery) bool { return !o.Success }) {
+func (buf *readBuffer) endedByFirstAttempt(request SettleRequest, i int, cause rejection, ordered bool) bool {
+	requeued := cause == deliveryEnded && buf.Knows(batchNumber(request.All[i].Batch))
+	if slices.ContainsFunc(request.All[:i+1], func(o Delivery) bool { return !o.Success }) {
 		return requeued || cause == alreadyFailed || cause == positionReset
 	}
-	return requeued && i >= w.consecutive(ordered)
+	return requeued && i >= request.consecutive(ordered)
 }
 
 // consecutive counts the leading acknowledgements that follow each other in their batches. The request never requeues
 // these. With fromStart, each batch must also begin with its first message.
-func (w SettleRequest) consecutive(fromStart bool) (n int) {
+func (request SettleRequest) consecutive(fromStart bool) (n int) {
 	next := make(map[uint64]int, 1)
-	for ; n < len(w.All) && !w.Stopped && w.All[n].Success; n++ {
-		o := w.All[n]
+	for ; n < len(request.All) && !request.Stopped && request.All[n].Success; n++ {
+		o := request.All[n]
 		id := batchNumber(o.Batch)
 		if want, seen := next[id]; (seen || fromStart) && o.Index != want {
 			break
@@ -194,63 +194,63 @@ func (w SettleRequest) consecutive(fromStart bool) (n int) {
 }
 
 // fail fails or releases deliveries in the order of the queue, so that they become dead letters in that order.
-func (v *readBuffer) fail(all []Delivery) {
+func (buf *readBuffer) fail(all []Delivery) {
 	slices.SortFunc(all, func(a, b Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
 	now, random := time.Now(), rand.Float64() // the same for all, so that a snapshot can merge their states
 	for _, o := range all {
 		if o.Release {
-			v.Release(batchNumber(o.Batch), o.Seq, now.Add(o.Delay).UnixMilli())
+			buf.Release(batchNumber(o.Batch), o.Seq, now.Add(o.Delay).UnixMilli())
 		} else {
-			v.Fail(batchNumber(o.Batch), o.Seq, v.retryAt(o.Seq, now, o.Delay, random), cmp.Or(o.Reason, reasonFailed))
+			buf.Fail(batchNumber(o.Batch), o.Seq, buf.retryAt(o.Seq, now, o.Delay, random), cmp.Or(o.Reason, reasonFailed))
 		}
 	}
 }
 
 // settleUpToFailure acknowledges deliveries of an unordered state, up to the first that the client has failed or that does not follow the
 // previous one in its batch. The rest are requeued, and only those that the client has failed count as failures.
-func (v *readBuffer) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
-	n = w.consecutive(false)
-	for _, o := range w.All[:n] {
-		v.Settle(batchNumber(o.Batch), o.Seq)
+func (buf *readBuffer) settleUpToFailure(request SettleRequest, inFlight []bool) (n int) {
+	n = request.consecutive(false)
+	for _, o := range request.All[:n] {
+		buf.Settle(batchNumber(o.Batch), o.Seq)
 	}
 	var failures []Delivery
-	for i, o := range w.All[n:] {
+	for i, o := range request.All[n:] {
 		switch {
 		case !inFlight[n+i]:
 		case o.Success:
-			v.Return(batchNumber(o.Batch), o.Seq)
+			buf.Return(batchNumber(o.Batch), o.Seq)
 		default:
 			failures = append(failures, o)
 		}
 	}
-	v.fail(failures)
+	buf.fail(failures)
 	return n
 }
 
 // settleInOrder acknowledges deliveries of an ordered group state from the start of their batch, up to the first one that the
 // client has failed or that is out of order. The batch then ends, and its unsettled messages are redelivered in order. A
 // failure does not count if an earlier message was left out.
-func (v *readBuffer) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
-	for ; n < len(w.All) && !w.Stopped; n++ {
-		o := w.All[n]
+func (buf *readBuffer) settleInOrder(request SettleRequest, inFlight []bool) (n int) {
+	for ; n < len(request.All) && !request.Stopped; n++ {
+		o := request.All[n]
 		if !o.Success {
 			break
 		}
 		if !inFlight[n] {
-			if v.Fate(batchNumber(o.Batch), o.Seq) != groupstate.Settled {
+			if buf.Fate(batchNumber(o.Batch), o.Seq) != groupstate.Settled {
 				break // the first attempt of a retry has requeued it
 			}
 			continue
 		}
-		if !v.First(batchNumber(o.Batch), o.Seq) {
+		if !buf.First(batchNumber(o.Batch), o.Seq) {
 			break
 		}
-		v.Settle(batchNumber(o.Batch), o.Seq)
+		buf.Settle(batchNumber(o.Batch), o.Seq)
 	}
-	rest := w.All[n:]
-	isNext := len(rest) > 0 && inFlight[n] && v.First(batchNumber(rest[0].Batch), rest[0].Seq)
-	if len(rest) > 0 && !isNext && !w.Stopped {
-		v.OutOfTurn(batchNumber(rest[0].Batch), rest[0].Seq)
+	rest := request.All[n:]
+	isNext := len(rest) > 0 && inFlight[n] && buf.First(batchNumber(rest[0].Batch), rest[0].Seq)
+	if len(rest) > 0 && !isNext && !request.Stopped {
+		buf.OutOfTurn(batchNumber(rest[0].Batch), rest[0].Seq)
 	}
 	var failures []Delivery
 	for i, o := range rest {
@@ -258,33 +258,33 @@ func (v *readBuffer) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 			failures = append(failures, o)
 		}
 	}
-	v.fail(failures)
+	buf.fail(failures)
 	for i, o := range rest {
-		if inFlight[n+i] || v.Withdrawn(batchNumber(o.Batch), o.Seq) {
-			v.ReturnAll(batchNumber(o.Batch), o.Seq)
+		if inFlight[n+i] || buf.Withdrawn(batchNumber(o.Batch), o.Seq) {
+			buf.ReturnAll(batchNumber(o.Batch), o.Seq)
 		}
 	}
 	return n
 }
 
 // respondAfterDeadLetters responds once the journal has the request, and its exhausted messages have been dead-lettered. It
-// waits at most deadLetterWait for the latter. The caller holds h.mu.
-func (h *Coordinator) respondAfterDeadLetters(v *readBuffer, w SettleRequest, respond func(error)) {
+// waits at most deadLetterWait for the latter. The caller holds Coordinator.mu.
+func (c *Coordinator) respondAfterDeadLetters(buf *readBuffer, request SettleRequest, respond func(error)) {
 	left := 0
-	done := make(chan struct{}, len(w.All))
-	for _, o := range w.All {
-		if !o.Success && v.IsDying(o.Seq) {
+	done := make(chan struct{}, len(request.All))
+	for _, o := range request.All {
+		if !o.Success && buf.IsDying(o.Seq) {
 			left++
-			v.onDeadLettered[o.Seq] = append(v.onDeadLettered[o.Seq], func() { done <- struct{}{} })
+			buf.onDeadLettered[o.Seq] = append(buf.onDeadLettered[o.Seq], func() { done <- struct{}{} })
 		}
 	}
-	h.whenJournaled(func(err error) {
+	c.whenJournaled(func(err error) {
 		if err != nil || left == 0 {
 			respond(err)
 			return
 		}
-		h.spawn(func() {
-			ctx, cancel := context.WithTimeout(h.s.Store.Base, deadLetterWait)
+		c.spawn(func() {
+			ctx, cancel := context.WithTimeout(c.store.Base, deadLetterWait)
 			defer cancel()
 			for range left {
 				select {

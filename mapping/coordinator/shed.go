@@ -63,27 +63,27 @@ type sheddableTopic struct {
 
 // shed applies the rule to a batch that another project has refused. After an error it discards nothing.
 func (f *forwarder) shed(b *forward.Batch) error {
-	h := f.g.h
+	c := f.group.coord
 	ctx, cancel := context.WithTimeout(f.ctx, jsclient.FailoverTimeout)
 	defer cancel()
-	r, err := h.s.Store.RecordOf(ctx, h.Q)
+	r, err := c.store.RecordOf(ctx, c.Queue)
 	if err != nil {
 		return err
 	}
-	topic := sheddableTopic{id: h.Q.Ref.Queue}
-	h.locked(func() {
+	topic := sheddableTopic{id: c.Queue.Ref.Queue}
+	c.locked(func() {
 		f.refused = true
-		f.sheddable = h.sheddable(r)
-		topic.seqs, topic.from = f.sheddable, h.space.retained.Removed+1
+		f.sheddable = c.sheddable(r)
+		topic.seqs, topic.from = f.sheddable, c.space.retained.Removed+1
 	})
 	if len(topic.seqs) == 0 || b.Kind != domain.Live {
 		return nil
 	}
-	forTopic, err := h.shedPlan.get(ctx, func(ctx context.Context) (cuts, error) { return h.planForMaxBytes(ctx, topic) })
+	forTopic, err := c.shedPlan.get(ctx, func(ctx context.Context) (cuts, error) { return c.planForMaxBytes(ctx, topic) })
 	if err != nil {
 		return err
 	}
-	forQuota, err := h.s.shedPlan.get(ctx, h.s.planForQuota)
+	forQuota, err := c.manager.shedPlan.get(ctx, c.manager.planForQuota)
 	if err != nil {
 		return err
 	}
@@ -93,39 +93,39 @@ func (f *forwarder) shed(b *forward.Batch) error {
 }
 
 // sheddable returns the messages that all groups have settled, except the refused subscriptions. Discarding other messages would free
-// no space. The caller holds h.mu.
-func (h *Coordinator) sheddable(r *schema.Record) groupstate.SeqRanges {
-	if !h.Q.Trims.Load() || !h.allStarted(r) {
+// no space. The caller holds Coordinator.mu.
+func (c *Coordinator) sheddable(r *schema.Record) groupstate.SeqRanges {
+	if !c.Queue.Trims.Load() || !c.allStarted(r) {
 		return nil
 	}
 	seqs := groupstate.SeqRanges{{1, math.MaxInt64}}
-	for g, v := range h.liveBuffers {
+	for g, buf := range c.liveBuffers {
 		refused := g.forwarder != nil && g.forwarder.refused && !g.paused()
 		if !refused {
-			seqs = seqs.Intersect(v.Settled(maxShedRanges))
+			seqs = seqs.Intersect(buf.Settled(maxShedRanges))
 		}
 	}
-	seqs = h.withoutSpared(seqs)
+	seqs = c.withoutSpared(seqs)
 	return seqs[:min(len(seqs), maxShedRanges)]
 }
 
-func (h *Coordinator) planForMaxBytes(ctx context.Context, topic sheddableTopic) (cuts, error) {
-	limit, err := h.s.Store.MaxBytes(ctx, h.Q)
+func (c *Coordinator) planForMaxBytes(ctx context.Context, topic sheddableTopic) (cuts, error) {
+	limit, err := c.store.MaxBytes(ctx, c.Queue)
 	if err != nil || limit == 0 {
 		return nil, err
 	}
-	excess := func(ctx context.Context) (int64, error) { return h.excessOverMaxBytes(ctx, limit) }
+	excess := func(ctx context.Context) (int64, error) { return c.excessOverMaxBytes(ctx, limit) }
 	topics := func(context.Context) ([]sheddableTopic, error) { return []sheddableTopic{topic}, nil }
-	return h.s.planCuts(ctx, excess, topics)
+	return c.manager.planCuts(ctx, excess, topics)
 }
 
-func (s *Manager) planForQuota(ctx context.Context) (cuts, error) {
-	return s.planCuts(ctx, s.excessOverQuota, s.sheddableTopics)
+func (m *Manager) planForQuota(ctx context.Context) (cuts, error) {
+	return m.planCuts(ctx, m.excessOverQuota, m.sheddableTopics)
 }
 
 // planCuts selects the oldest sheddable messages that make up the excess. It measures again after it has read them, so that space
 // which is freed in between can only make it select fewer.
-func (s *Manager) planCuts(ctx context.Context, measure func(context.Context) (int64, error), list func(context.Context) ([]sheddableTopic, error)) (cuts, error) {
+func (m *Manager) planCuts(ctx context.Context, measure func(context.Context) (int64, error), list func(context.Context) ([]sheddableTopic, error)) (cuts, error) {
 	before, err := measure(ctx)
 	if err != nil || before <= 0 {
 		return nil, err
@@ -137,7 +137,7 @@ func (s *Manager) planCuts(ctx context.Context, measure func(context.Context) (i
 	}
 	var candidates []storedMessage
 	for _, t := range topics {
-		oldest, err := s.oldestSheddable(ctx, t, excess)
+		oldest, err := m.oldestSheddable(ctx, t, excess)
 		if err != nil {
 			return nil, err
 		}
@@ -165,8 +165,8 @@ func cutOldest(candidates []storedMessage, excess int64) cuts {
 }
 
 // sheddableTopics asks the coordinators of the project's topics that deliver to other projects.
-func (s *Manager) sheddableTopics(ctx context.Context) (all []sheddableTopic, _ error) {
-	streams, err := s.Store.Account.Names(ctx, ">")
+func (m *Manager) sheddableTopics(ctx context.Context) (all []sheddableTopic, _ error) {
+	streams, err := m.Store.Account.Names(ctx, ">")
 	if err != nil {
 		return nil, err
 	}
@@ -175,11 +175,11 @@ func (s *Manager) sheddableTopics(ctx context.Context) (all []sheddableTopic, _ 
 		if !isQueue || slices.ContainsFunc(all, func(t sheddableTopic) bool { return t.id == id }) {
 			continue
 		}
-		q, r, err := s.Store.QueueAndRecord(ctx, id)
+		q, r, err := m.Store.QueueAndRecord(ctx, id)
 		if err != nil || !r.DeliversToOtherProjects() { // a queue that cannot be read keeps its messages
 			continue
 		}
-		if seqs := s.reportTargets(ctx, q).Sheddable; len(seqs) > 0 {
+		if seqs := m.reportTargets(ctx, q).Sheddable; len(seqs) > 0 {
 			all = append(all, sheddableTopic{id: id, seqs: seqs, from: 1})
 		}
 	}
@@ -187,22 +187,22 @@ func (s *Manager) sheddableTopics(ctx context.Context) (all []sheddableTopic, _ 
 }
 
 // oldestSheddable returns the oldest sheddable messages of a topic, until they have the wanted bytes.
-func (s *Manager) oldestSheddable(ctx context.Context, t sheddableTopic, wanted int64) (oldest []storedMessage, _ error) {
-	add := func(m storedMessage) (more bool) {
-		if t.seqs.Has(m.seq) {
-			oldest = append(oldest, m)
-			wanted -= m.bytes
+func (m *Manager) oldestSheddable(ctx context.Context, t sheddableTopic, wanted int64) (oldest []storedMessage, _ error) {
+	add := func(msg storedMessage) (more bool) {
+		if t.seqs.Has(msg.seq) {
+			oldest = append(oldest, msg)
+			wanted -= msg.bytes
 		}
 		return wanted > 0
 	}
-	if err := s.scanCopies(ctx, t.id, add); err != nil {
+	if err := m.scanCopies(ctx, t.id, add); err != nil {
 		return nil, err
 	}
 	for _, run := range t.seqs.Within(t.from, math.MaxInt64) {
 		if wanted <= 0 {
 			break
 		}
-		if err := s.scanStream(ctx, t.id, run[0], run[1], add); err != nil {
+		if err := m.scanStream(ctx, t.id, run[0], run[1], add); err != nil {
 			return nil, err
 		}
 	}

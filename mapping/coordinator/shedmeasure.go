@@ -21,28 +21,28 @@ const (
 func aboveShedLevel(used, limit int64) int64 { return used - (limit - limit/10) }
 
 // excessOverQuota measures by how many bytes the project exceeds 90% of its quota. The result is not positive if it does not.
-func (s *Manager) excessOverQuota(ctx context.Context) (int64, error) {
-	if _, tight, err := s.Store.Quota.Pressure(ctx); err != nil || !tight { // an estimate may only spare the measurement
+func (m *Manager) excessOverQuota(ctx context.Context) (int64, error) {
+	if _, tight, err := m.Store.Quota.Pressure(ctx); err != nil || !tight { // an estimate may only spare the measurement
 		return 0, err
 	}
-	used, limit, err := s.Store.Quota.Measure(ctx)
+	used, limit, err := m.Store.Quota.Measure(ctx)
 	return aboveShedLevel(used, limit), err
 }
 
 // excessOverMaxBytes is excessOverQuota for the queue's max_bytes. Like a send, it does not count the stored messages that all groups have
 // settled. It leaves out delayed messages and dead letters, so that a message which is moving never counts twice.
-func (h *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int64, error) {
-	id := h.Q.Ref.Queue
-	info, err := h.s.Store.PresentInfo(ctx, id)
+func (c *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int64, error) {
+	id := c.Queue.Ref.Queue
+	info, err := c.store.PresentInfo(ctx, id)
 	if err != nil {
 		return 0, err
 	}
 	var retained RetainedRange
 	var settled groupstate.SeqRanges
-	h.locked(func() { retained, settled = h.space.retained, h.settledByAllLocked() })
+	c.locked(func() { retained, settled = c.space.retained, c.settledByAllLocked() })
 	var copies int64
 	if retained.Count > 0 {
-		err = h.s.scanCopies(ctx, id, func(m storedMessage) bool {
+		err = c.manager.scanCopies(ctx, id, func(m storedMessage) bool {
 			if retained.Copies.Has(m.seq) && !settled.Has(m.seq) {
 				copies += m.bytes
 			}
@@ -57,10 +57,10 @@ func (h *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int6
 	settled.Add(1, retained.Removed)
 	consumed := settled.Within(state.FirstSeq, state.LastSeq)
 	if consumed.Count(0) > state.Msgs/2 { // reading the other messages is cheaper
-		live, _, err := h.s.sizeOf(ctx, id, consumed.Gaps(state.FirstSeq, state.LastSeq))
+		live, _, err := c.manager.sizeOf(ctx, id, consumed.Gaps(state.FirstSeq, state.LastSeq))
 		return aboveShedLevel(copies+live, limit), err
 	}
-	consumedBytes, found, err := h.s.sizeOf(ctx, id, consumed)
+	consumedBytes, found, err := c.manager.sizeOf(ctx, id, consumed)
 	if err != nil || found < consumed.Count(0) { // the stream was purged meanwhile
 		return 0, err
 	}
@@ -68,13 +68,13 @@ func (h *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int6
 }
 
 // sizeOf returns the bytes and the number of those of the messages that a queue's stream still has.
-func (s *Manager) sizeOf(ctx context.Context, id domain.QueueID, seqs groupstate.SeqRanges) (bytes int64, found uint64, err error) {
+func (m *Manager) sizeOf(ctx context.Context, id domain.QueueID, seqs groupstate.SeqRanges) (bytes int64, found uint64, err error) {
 	if len(seqs) == 0 {
 		return 0, 0, nil
 	}
-	err = s.scanStream(ctx, id, seqs[0][0], seqs[len(seqs)-1][1], func(m storedMessage) bool {
-		if seqs.Has(m.seq) {
-			bytes, found = bytes+m.bytes, found+1
+	err = m.scanStream(ctx, id, seqs[0][0], seqs[len(seqs)-1][1], func(msg storedMessage) bool {
+		if seqs.Has(msg.seq) {
+			bytes, found = bytes+msg.bytes, found+1
 		}
 		return true
 	})
@@ -90,17 +90,17 @@ type storedMessage struct {
 }
 
 // scanStream calls f with the messages from first to last in a queue's stream, until it returns false.
-func (s *Manager) scanStream(ctx context.Context, id domain.QueueID, first, last uint64, f func(storedMessage) bool) error {
-	return s.scanSizes(ctx, schema.StreamName(id), ">", first, func(m jsclient.Message) bool {
-		return m.Seq <= last && f(storedMessage{id, m.Seq, m.Stored, m.StoredSize()}) && m.Seq < last
+func (m *Manager) scanStream(ctx context.Context, id domain.QueueID, first, last uint64, f func(storedMessage) bool) error {
+	return m.scanSizes(ctx, schema.StreamName(id), ">", first, func(msg jsclient.Message) bool {
+		return msg.Seq <= last && f(storedMessage{id, msg.Seq, msg.Stored, msg.StoredSize()}) && msg.Seq < last
 	})
 }
 
 // scanCopies is scanStream for the messages that were copied to schema.SpillStream.
-func (s *Manager) scanCopies(ctx context.Context, id domain.QueueID, f func(storedMessage) bool) error {
-	err := s.scanSizes(ctx, schema.SpillStream, schema.CopiesFilter(id), 1, func(m jsclient.Message) bool {
-		bytes := m.StoredSize()
-		original, err := schema.OriginalOf(m)
+func (m *Manager) scanCopies(ctx context.Context, id domain.QueueID, f func(storedMessage) bool) error {
+	err := m.scanSizes(ctx, schema.SpillStream, schema.CopiesFilter(id), 1, func(msg jsclient.Message) bool {
+		bytes := msg.StoredSize()
+		original, err := schema.OriginalOf(msg)
 		return err != nil || f(storedMessage{id, original.Seq, original.Stored, bytes})
 	})
 	if jsclient.NoStream(err) {
@@ -109,17 +109,17 @@ func (s *Manager) scanCopies(ctx context.Context, id domain.QueueID, f func(stor
 	return err
 }
 
-func (s *Manager) scanSizes(ctx context.Context, stream, filter string, from uint64, f func(jsclient.Message) bool) error {
+func (m *Manager) scanSizes(ctx context.Context, stream, filter string, from uint64, f func(jsclient.Message) bool) error {
 	for {
-		got, err := s.Store.Account.ScanToEnd(ctx, stream, filter, from, sizeScanMessages, sizeScanBytes)
+		got, err := m.Store.Account.ScanToEnd(ctx, stream, filter, from, sizeScanMessages, sizeScanBytes)
 		if err != nil || len(got) == 0 {
 			return err
 		}
-		for _, m := range got {
-			if !f(m) {
+		for _, msg := range got {
+			if !f(msg) {
 				return nil
 			}
-			from = m.Seq + 1
+			from = msg.Seq + 1
 		}
 	}
 }

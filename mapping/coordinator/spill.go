@@ -38,12 +38,12 @@ type copied struct {
 }
 
 // longestPrefix returns the end and the settled count of the longest prefix up to last with ratio settled messages per copy, or zeros.
-func (e RetainedRange) longestPrefix(settled groupstate.SeqRanges, last, ratio uint64) (end, freed uint64) {
+func (retained RetainedRange) longestPrefix(settled groupstate.SeqRanges, last, ratio uint64) (end, freed uint64) {
 	var done uint64
-	for _, run := range settled.Within(e.Removed+1, last) {
+	for _, run := range settled.Within(retained.Removed+1, last) {
 		done += run[1] - run[0] + 1
-		copies := run[1] - e.Removed - done
-		if e.Count+copies > maxCopies {
+		copies := run[1] - retained.Removed - done
+		if retained.Count+copies > maxCopies {
 			break
 		}
 		if copies > 0 && done >= ratio*copies {
@@ -54,59 +54,59 @@ func (e RetainedRange) longestPrefix(settled groupstate.SeqRanges, last, ratio u
 }
 
 // spill copies unsettled messages if that frees enough space. It reports whether unsettled messages pin settled ones.
-func (h *Coordinator) spill(ctx context.Context) (pinned bool, err error) {
-	state, settled, e := &h.space.remover, h.settledByAll(), h.currentRetained()
+func (c *Coordinator) spill(ctx context.Context) (pinned bool, err error) {
+	state, settled, retained := &c.space.remover, c.settledByAll(), c.currentRetained()
 	if len(settled) == 0 {
 		return false, nil
 	}
 	// Messages that were overtaken only since the previous round are probably about to be settled.
 	last := state.lastSettled
 	state.lastSettled = settled[len(settled)-1][1]
-	if end, _ := e.longestPrefix(settled, last, 1); end == 0 {
+	if end, _ := retained.longestPrefix(settled, last, 1); end == 0 {
 		return last != state.lastSettled, nil
 	}
-	end, err := h.choosePrefix(ctx, e, settled, last)
+	end, err := c.choosePrefix(ctx, retained, settled, last)
 	if end == 0 || err != nil || time.Now().Before(state.nextCopy) {
 		return true, err
 	}
-	var c copied
-	if c.epoch, err = h.s.Store.PrepareCopies(ctx); err != nil {
+	var spilled copied
+	if spilled.epoch, err = c.store.PrepareCopies(ctx); err != nil {
 		state.nextCopy = time.Now().Add(copyRetry)
-		h.locked(func() { h.space.cannotCopy = !jsclient.IsTransient(err) })
+		c.locked(func() { c.space.cannotCopy = !jsclient.IsTransient(err) })
 		return true, err
 	}
-	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
-	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
-	h.locked(func() { h.space.cannotCopy = quota.NoSpace(failed) && len(c.seqs) == 0 })
-	if err := h.removeSettled(ctx, settled, c); err != nil {
+	c.locked(func() { c.space.unlisted, c.space.sweepDue = true, true })
+	failed := c.copyMessages(ctx, settled.Gaps(retained.Removed+1, end), &spilled)
+	c.locked(func() { c.space.cannotCopy = quota.NoSpace(failed) && len(spilled.seqs) == 0 })
+	if err := c.removeSettled(ctx, settled, spilled); err != nil {
 		return true, err
 	}
 	return true, failed
 }
 
 // choosePrefix returns the end of the prefix to remove, or 0 if none is worth its copies.
-func (h *Coordinator) choosePrefix(ctx context.Context, e RetainedRange, settled groupstate.SeqRanges, last uint64) (uint64, error) {
-	r, err := h.s.Store.RecordOf(ctx, h.Q)
+func (c *Coordinator) choosePrefix(ctx context.Context, retained RetainedRange, settled groupstate.SeqRanges, last uint64) (uint64, error) {
+	r, err := c.store.RecordOf(ctx, c.Queue)
 	if err != nil {
 		return 0, err
 	}
 	var started bool
-	h.locked(func() { started = h.allStarted(r) })
+	c.locked(func() { started = c.allStarted(r) })
 	if !started {
 		return 0, nil
 	}
-	limit, tight, err := h.s.Store.Quota.Pressure(ctx)
+	limit, tight, err := c.store.Quota.Pressure(ctx)
 	if err != nil {
 		return 0, err
 	}
 	if tight {
-		end, _ := e.longestPrefix(settled, last, 1)
+		end, _ := retained.longestPrefix(settled, last, 1)
 		return end, nil
 	}
-	state := &h.space.remover
-	end, freed := e.longestPrefix(settled, last, settledPerCopy)
+	state := &c.space.remover
+	end, freed := retained.longestPrefix(settled, last, settledPerCopy)
 	if end > 0 && end != state.measured {
-		info, err := h.s.Store.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+		info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 		if err != nil {
 			return 0, err
 		}
@@ -119,12 +119,12 @@ func (h *Coordinator) choosePrefix(ctx context.Context, e RetainedRange, settled
 }
 
 // copyMessages copies as many of the messages as one round may, in order. The result is valid even after an error.
-func (h *Coordinator) copyMessages(ctx context.Context, wanted groupstate.SeqRanges, into *copied) error {
+func (c *Coordinator) copyMessages(ctx context.Context, wanted groupstate.SeqRanges, into *copied) error {
 	size, began := 0, time.Now()
 	for seqs := range slices.Chunk(slices.Collect(wanted.All()), copyAtOnce) {
-		got, err := h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", seqs)
+		got, err := c.manager.readMessages(ctx, schema.StreamName(c.Queue.Ref.Queue), ">", seqs)
 		if err == nil {
-			got, err = h.s.Store.AddMissing(ctx, h.Q.Ref, seqs, got)
+			got, err = c.store.AddMissing(ctx, c.Queue.Ref, seqs, got)
 		}
 		if err != nil {
 			return err
@@ -139,7 +139,7 @@ func (h *Coordinator) copyMessages(ctx context.Context, wanted groupstate.SeqRan
 		for i, m := range got {
 			if slices.Contains(seqs, m.Seq) { // a read also returns neighbours
 				stores.Go(func() error {
-					err := h.s.Store.StoreCopy(ctx, h.Q.Ref.Queue, m)
+					err := c.store.StoreCopy(ctx, c.Queue.Ref.Queue, m)
 					stored[i] = err == nil
 					return err
 				})

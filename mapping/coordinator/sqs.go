@@ -19,9 +19,9 @@ type UseRequest struct {
 	Again bool `json:"again,omitempty"`
 }
 
-func (w UseRequest) retry(_ time.Duration, mayBeApplied bool) UseRequest {
-	w.Again = w.Again || mayBeApplied
-	return w
+func (request UseRequest) retry(_ time.Duration, mayBeApplied bool) UseRequest {
+	request.Again = request.Again || mayBeApplied
+	return request
 }
 
 // Use deletes one message, or hides it for a time.
@@ -33,62 +33,62 @@ type Use struct {
 	Hide   time.Duration `json:"hide,omitempty"`
 }
 
-func (h *Coordinator) use(w UseRequest, respond func(settleResults, error)) {
-	g := h.group(w.Group)
-	v := g.buffer(w.Kind)
+func (c *Coordinator) use(request UseRequest, respond func(settleResults, error)) {
+	g := c.group(request.Group)
+	buf := g.buffer(request.Kind)
 	now := time.Now()
-	g.applySettings(v)
-	v.Tick(now.UnixMilli(), reasonExpired)
-	out := settleResults{Rejected: make([]rejection, len(w.All))}
-	for i, u := range w.All {
-		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == groupstate.Failed {
+	g.applySettings(buf)
+	buf.Tick(now.UnixMilli(), reasonExpired)
+	out := settleResults{Rejected: make([]rejection, len(request.All))}
+	for i, u := range request.All {
+		if request.Again && !u.Delete && u.Hide == 0 && buf.Fate(batchNumber(u.Batch), u.Seq) == groupstate.Failed {
 			continue // the first attempt has requeued the message
 		}
-		repeated := u.Delete && !w.Again && v.Done(u.Seq) && v.Fate(batchNumber(u.Batch), u.Seq) != groupstate.Held
-		if out.Rejected[i] = v.use(u, now); repeated && out.Rejected[i] == accepted {
+		repeated := u.Delete && !request.Again && buf.Done(u.Seq) && buf.Fate(batchNumber(u.Batch), u.Seq) != groupstate.Held
+		if out.Rejected[i] = buf.use(u, now); repeated && out.Rejected[i] == accepted {
 			out.Repeated++
 		}
 	}
-	h.changed[v.name] = v.State
-	g.recordSettled(v)
-	g.startDeadLettering(v)
-	h.writeBeforeRejecting(out)
-	h.whenJournaled(func(err error) { respond(out, err) })
+	c.changed[buf.name] = buf.State
+	g.recordSettled(buf)
+	g.startDeadLettering(buf)
+	c.writeBeforeRejecting(out)
+	c.whenJournaled(func(err error) { respond(out, err) })
 	g.serve()
 }
 
 // use deletes or hides one message. An ordered group state requires the handle of the in-flight delivery. Otherwise any handle
 // deletes its message, because the client has done its work even if the message was redelivered meanwhile. Likewise, an
 // earlier handle changes the visibility of the current delivery.
-func (v *readBuffer) use(u Use, now time.Time) rejection {
+func (buf *readBuffer) use(u Use, now time.Time) rejection {
 	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
-	inFlight := v.Fate(id, u.Seq) == groupstate.Held
-	if !inFlight && !u.Delete && !v.Ordered() {
-		id, inFlight = v.BatchOf(u.Seq)
+	inFlight := buf.Fate(id, u.Seq) == groupstate.Held
+	if !inFlight && !u.Delete && !buf.Ordered() {
+		id, inFlight = buf.BatchOf(u.Seq)
 	}
 	switch {
-	case u.Gen != v.Gen():
+	case u.Gen != buf.Gen():
 		return positionReset
 	case u.Delete && inFlight:
-		v.Settle(id, u.Seq)
-	case u.Delete && v.Done(u.Seq):
-	case u.Delete && v.Ordered():
+		buf.Settle(id, u.Seq)
+	case u.Delete && buf.Done(u.Seq):
+	case u.Delete && buf.Ordered():
 		return handleExpired
 	case u.Delete:
-		v.Finish(groupstate.SeqRanges{{u.Seq, u.Seq}})
-	case v.Done(u.Seq):
+		buf.Finish(groupstate.SeqRanges{{u.Seq, u.Seq}})
+	case buf.Done(u.Seq):
 		return handleUsed
-	case inFlight && until > v.Given(id, u.Seq)+domain.MaxHold.Milliseconds():
+	case inFlight && until > buf.Given(id, u.Seq)+domain.MaxHold.Milliseconds():
 		return inFlightTooLong
 	case inFlight && u.Hide == 0:
-		v.Fail(id, u.Seq, v.retryAt(u.Seq, now, 0, rand.Float64()), reasonReturned)
+		buf.Fail(id, u.Seq, buf.retryAt(u.Seq, now, 0, rand.Float64()), reasonReturned)
 	case inFlight:
-		v.Extend(id, u.Seq, until)
-	case v.Ordered() || !v.Waits(u.Seq):
+		buf.Extend(id, u.Seq, until)
+	case buf.Ordered() || !buf.Waits(u.Seq):
 		return handleExpired
-	case u.Hide == 0 && v.backsOff(): // a repeated or late request must not end the backoff
+	case u.Hide == 0 && buf.backsOff(): // a repeated or late request must not end the backoff
 	default:
-		v.Hide(u.Seq, until)
+		buf.Hide(u.Seq, until)
 	}
 	return accepted
 }

@@ -38,39 +38,39 @@ type TargetReport struct {
 }
 
 // SyncRoutes starts a coordinator if necessary, and waits until it applies r or a later record. It also announces last; see syncRequest.
-func (s *Manager) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
+func (m *Manager) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {
 		if g.Revision > 0 {
 			req.Revisions[g.ID] = g.Revision
 		}
 	}
-	return Call(ctx, s, q, methodSyncRoutes, req)
+	return Call(ctx, m, q, methodSyncRoutes, req)
 }
 
-func (h *Coordinator) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
+func (c *Coordinator) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 	finish := func() {
-		h.announce(req.Last)
-		if err := h.lockOpen(); err != nil {
+		c.announce(req.Last)
+		if err := c.lockOpen(); err != nil {
 			respond(RouteReport{}, err)
 			return
 		}
-		defer h.unlock()
-		report := h.routeReport(req.Last)
-		h.mustWrite = h.mustWrite || !h.isExclusive(time.Now()) // a replaced coordinator must not confirm
-		h.whenJournaled(func(err error) { respond(report, err) })
+		defer c.unlock()
+		report := c.routeReport(req.Last)
+		c.mustWrite = c.mustWrite || !c.isExclusive(time.Now()) // a replaced coordinator must not confirm
+		c.whenJournaled(func(err error) { respond(report, err) })
 	}
-	if maps.Equal(h.revisions(), req.Revisions) {
+	if maps.Equal(c.revisions(), req.Revisions) {
 		finish()
 		return
 	}
-	h.spawn(func() {
-		ctx, cancel := context.WithTimeout(h.s.Store.Base, jsclient.FailoverTimeout)
+	c.spawn(func() {
+		ctx, cancel := context.WithTimeout(c.store.Base, jsclient.FailoverTimeout)
 		defer cancel()
-		r, err := h.s.Store.LatestRecord(ctx, h.Q)
+		r, err := c.store.LatestRecord(ctx, c.Queue)
 		if err == nil {
-			h.ApplyRoutes(r)
-			err = h.ForgetDeleted(ctx, r)
+			c.ApplyRoutes(r)
+			err = c.ForgetDeleted(ctx, r)
 		}
 		if err != nil {
 			respond(RouteReport{}, err)
@@ -80,11 +80,11 @@ func (h *Coordinator) syncRoutes(req syncRequest, respond func(RouteReport, erro
 	})
 }
 
-func (h *Coordinator) revisions() map[domain.GroupID]uint32 {
-	h.mu.Lock()
-	defer h.unlock()
+func (c *Coordinator) revisions() map[domain.GroupID]uint32 {
+	c.mu.Lock()
+	defer c.unlock()
 	all := make(map[domain.GroupID]uint32)
-	for id, g := range h.groups {
+	for id, g := range c.groups {
 		if revision := g.revision(); revision > 0 {
 			all[id] = revision
 		}
@@ -93,16 +93,16 @@ func (h *Coordinator) revisions() map[domain.GroupID]uint32 {
 }
 
 // ApplyRoutes applies the filters and targets of a record, except those that are known to be outdated.
-func (h *Coordinator) ApplyRoutes(r *schema.Record) {
-	h.mu.Lock()
-	defer h.unlock()
-	h.openOrigins(originsOf(r.Groups))
-	topic := h.Q.Settings(r).SQS
+func (c *Coordinator) ApplyRoutes(r *schema.Record) {
+	c.mu.Lock()
+	defer c.unlock()
+	c.openOrigins(originsOf(r.Groups))
+	topic := c.Queue.Settings(r).SQS
 	for _, stored := range r.Groups {
-		if _, deleted := h.deletedAt[stored.ID]; deleted || stored.Revision == 0 || h.endedBy != nil {
+		if _, deleted := c.deletedAt[stored.ID]; deleted || stored.Revision == 0 || c.endedBy != nil {
 			continue
 		}
-		g := h.group(stored.ID)
+		g := c.group(stored.ID)
 		g.hasRedriven = g.hasRedriven || stored.Redriven
 		if !g.setRoute(stored.Revision, stored.Routing(), topic) {
 			continue
@@ -117,7 +117,7 @@ func (h *Coordinator) ApplyRoutes(r *schema.Record) {
 			g.addForwarder(stored.Start)
 		}
 		if p := g.pusher(); p != nil {
-			p.configure(h.Q.Settings(r).SQS)
+			p.configure(c.Queue.Settings(r).SQS)
 		}
 		signal(g.forwarder.reconfigured)
 		g.newMessages(domain.Live, domain.Redriven)
@@ -127,20 +127,20 @@ func (h *Coordinator) ApplyRoutes(r *schema.Record) {
 // deletedGroupTTL is much longer than a cached record can be outdated.
 const deletedGroupTTL = 10 * time.Minute
 
-// recordDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
-func (h *Coordinator) recordDeleted(id domain.GroupID) {
-	if h.deletedAt == nil {
-		h.deletedAt = make(map[domain.GroupID]time.Time)
+// recordDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds Coordinator.mu.
+func (c *Coordinator) recordDeleted(id domain.GroupID) {
+	if c.deletedAt == nil {
+		c.deletedAt = make(map[domain.GroupID]time.Time)
 	}
-	maps.DeleteFunc(h.deletedAt, func(_ domain.GroupID, at time.Time) bool { return time.Since(at) > deletedGroupTTL })
-	h.deletedAt[id] = time.Now()
+	maps.DeleteFunc(c.deletedAt, func(_ domain.GroupID, at time.Time) bool { return time.Since(at) > deletedGroupTTL })
+	c.deletedAt[id] = time.Now()
 }
 
-// routeReport reports on the targets' progress up to sequence last. The caller holds h.mu.
-func (h *Coordinator) routeReport(last uint64) RouteReport {
-	report := RouteReport{Targets: make(map[domain.GroupID]TargetReport), Removed: h.space.retained.Removed, FilterFailures: h.lastFilterFailures()}
-	report.Throttled = h.throttledGroups()
-	for id, g := range h.groups {
+// routeReport reports on the targets' progress up to sequence last. The caller holds Coordinator.mu.
+func (c *Coordinator) routeReport(last uint64) RouteReport {
+	report := RouteReport{Targets: make(map[domain.GroupID]TargetReport), Removed: c.space.retained.Removed, FilterFailures: c.lastFilterFailures()}
+	report.Throttled = c.throttledGroups()
+	for id, g := range c.groups {
 		if f := g.forwarder; f != nil {
 			behind := g.buffer(domain.Live).Floor() < last || g.hasRedriven && g.buffer(domain.Redriven).mayHaveUnsettled()
 			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !g.paused()}
@@ -153,6 +153,6 @@ func (h *Coordinator) routeReport(last uint64) RouteReport {
 }
 
 // ReportTargets returns an empty report unless the queue has a coordinator. Starting one would keep the queue from hibernating.
-func (s *Manager) ReportTargets(ctx context.Context, q *store.Queue) RouteReport {
-	return s.reportIfServed(ctx, q, reportRequest{})
+func (m *Manager) ReportTargets(ctx context.Context, q *store.Queue) RouteReport {
+	return m.reportIfServed(ctx, q, reportRequest{})
 }

@@ -28,7 +28,7 @@ func (r *failureRun) add(now time.Time) {
 	r.last = now
 }
 
-// failingSince returns since when all attempts have failed, in Unix milliseconds, or 0. The caller holds h.mu.
+// failingSince returns since when all attempts have failed, in Unix milliseconds, or 0. The caller holds Coordinator.mu.
 func (f *forwarder) failingSince(now time.Time) int64 {
 	r := f.failures
 	if r.count == 0 || r.count < failingAfter && now.Sub(f.status.LastSuccess) < failingWithout || !f.running && now.Sub(r.last) >= failingLingers {
@@ -41,7 +41,7 @@ func (f *forwarder) failingSince(now time.Time) int64 {
 type lastResponse struct {
 	at       time.Time // of that error
 	withheld bool
-	text     func() string // hiding the secrets takes time, so it waits for a reader, who does not hold h.mu
+	text     func() string // hiding the secrets takes time, so it waits for a reader, who does not hold Coordinator.mu
 	bytes    int64
 }
 
@@ -56,13 +56,13 @@ func newLastResponse(request domain.PushRequest, result domain.PushResult, now t
 	return &lastResponse{at: now, withheld: response.Withheld, text: text, bytes: int64(cap(response.Body))}
 }
 
-// reportTargets responds with routeReport and the last responses. The caller does not hold h.mu.
-func (h *Coordinator) reportTargets(respond func(RouteReport, error)) {
+// reportTargets responds with routeReport and the last responses. The caller does not hold Coordinator.mu.
+func (c *Coordinator) reportTargets(respond func(RouteReport, error)) {
 	var report RouteReport
 	responses := make(map[domain.GroupID]*lastResponse)
-	h.locked(func() {
-		report = h.routeReport(0)
-		for id, g := range h.groups {
+	c.locked(func() {
+		report = c.routeReport(0)
+		for id, g := range c.groups {
 			if p := g.pusher(); p != nil && p.response != nil && p.response.at.Equal(p.status.LastErrorAt) {
 				responses[id] = p.response
 			}
@@ -72,7 +72,7 @@ func (h *Coordinator) reportTargets(respond func(RouteReport, error)) {
 		respond(report, nil)
 		return
 	}
-	go h.try(func() { // the caller may serve the requests of other projects
+	go c.try(func() { // the caller may serve the requests of other projects
 		for id, r := range responses {
 			t := report.Targets[id]
 			t.Status.LastResponse, t.Status.ResponseWithheld = r.text(), r.withheld

@@ -17,8 +17,8 @@ func (n *Node) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 }
 
 func (n *Node) receiveUsage(id tenancy.ProjectID, bytes int64) {
-	if s := n.managerOfProject(id); s != nil {
-		s.Store.Quota.RaiseEstimate(bytes)
+	if m := n.managerOfProject(id); m != nil {
+		m.Store.Quota.RaiseEstimate(bytes)
 	}
 }
 
@@ -31,42 +31,42 @@ func (n *Node) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes, co
 }
 
 func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
-	s := n.managerOfProject(id)
-	if s == nil {
+	m := n.managerOfProject(id)
+	if m == nil {
 		return false
 	}
-	defer panics.Recover(s.Store.Log, "quota", nil)
-	s.Store.Quota.Press()
-	for _, h := range s.coordinators() {
+	defer panics.Recover(m.Store.Log, "quota", nil)
+	m.Store.Quota.Press()
+	for _, c := range m.coordinators() {
 		var can bool
-		if h.locked(func() { can = h.canFreeSpace() }); can {
+		if c.locked(func() { can = c.canFreeSpace() }); can {
 			freeing = true
-			h.startRemoving()
+			c.startRemoving()
 		}
 	}
 	return freeing
 }
 
-// announceIfWanted announces freeable space while a node may rely on a measurement that found none. The caller holds h.mu.
-func (h *Coordinator) announceIfWanted() {
-	if h.s.Store.Quota.Pressed() && h.canFreeSpace() {
-		h.s.n.Freeing.Announce(h.s.Store.ID)
+// announceIfWanted announces freeable space while a node may rely on a measurement that found none. The caller holds Coordinator.mu.
+func (c *Coordinator) announceIfWanted() {
+	if c.store.Quota.Pressed() && c.canFreeSpace() {
+		c.node.Freeing.Announce(c.store.ID)
 	}
 }
 
-// canFreeSpace reports whether the next rounds will delete messages if space is tight. The caller holds h.mu.
-func (h *Coordinator) canFreeSpace() bool {
-	record := h.Q.CachedRecord()
-	s := &h.space
+// canFreeSpace reports whether the next rounds will delete messages if space is tight. The caller holds Coordinator.mu.
+func (c *Coordinator) canFreeSpace() bool {
+	record := c.Queue.CachedRecord()
+	s := &c.space
 	switch {
-	case h.endedBy != nil || h.failed:
+	case c.endedBy != nil || c.failed:
 		return false
-	case s.purged < s.retained.Removed || s.sweepDue && !s.cannotCopy || len(h.settledInDead()) > 0:
+	case s.purged < s.retained.Removed || s.sweepDue && !s.cannotCopy || len(c.settledInDead()) > 0:
 		return true
-	case record != nil && !h.allStarted(record):
+	case record != nil && !c.allStarted(record):
 		return false
 	}
-	settled := h.settledByAllLocked()
+	settled := c.settledByAllLocked()
 	end, _ := s.retained.longestPrefix(settled, math.MaxUint64, 1)
 	return end > 0 && !s.cannotCopy || !s.retained.advance(settled, nil).equal(s.retained)
 }

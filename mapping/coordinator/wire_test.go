@@ -47,17 +47,17 @@ func (s testNode) fakePeer(t *testing.T, name string) <-chan *nats.Msg {
 // A roundTrip decodes a request, sends it to a node, and encodes the decoded response again.
 type roundTrip func(t *testing.T, s testNode, node, request string) string
 
-func roundTripOf[Q, A any](m method[Q, A]) roundTrip {
+func roundTripOf[Q, A any](op method[Q, A]) roundTrip {
 	return func(t *testing.T, s testNode, node, request string) string {
 		var q Q
 		if err := json.Unmarshal([]byte(request), &q); err != nil {
 			t.Error(err)
 		}
-		a, err := callNode(testkit.Context(t), s.Manager, s.q, node, m, q, "ID")
+		a, err := callNode(testkit.Context(t), s.Manager, s.q, node, op, q, "ID")
 		if err != nil {
 			t.Error(err)
 		}
-		return string(m.encode(a))
+		return string(op.encode(a))
 	}
 }
 
@@ -116,11 +116,11 @@ func statusMessages(t *testing.T) string {
 	record := func(name string, m *nats.Msg) { fmt.Fprintf(&out, "%s: %s\n", name, a.describe(m)) }
 	request := func(method, data string) *nats.Msg {
 		return &nats.Msg{
-			Subject: "node.home." + a.n.Name(), Reply: "node.nobody", Data: []byte(strings.ReplaceAll(data, "GROUP", string(a.group))),
+			Subject: "node.home." + a.node.Name(), Reply: "node.nobody", Data: []byte(strings.ReplaceAll(data, "GROUP", string(a.group))),
 			Header: nats.Header{"Project": {string(a.Store.ID)}, "Queue": {string(a.q.Ref.Queue)}, "Topic": {method}},
 		}
 	}
-	client, err := jsclient.NewClient(a.control, "node.test."+a.n.Name()+".", nil)
+	client, err := jsclient.NewClient(a.control, "node.test."+a.node.Name()+".", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,47 +27,47 @@ const reasonWithdrawn = "dead-lettered manually"
 var errWithdrawReset = errcode.Errorf(errcode.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
 
 // withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
-func (h *Coordinator) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
+func (c *Coordinator) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 	done := func(err error) { respond(struct{}{}, err) }
-	g := h.group(r.Group)
-	v := g.buffer(r.Kind)
-	v.begin(origin{Start: r.Start, Since: r.Since})
+	g := c.group(r.Group)
+	buf := g.buffer(r.Kind)
+	buf.begin(origin{Start: r.Start, Since: r.Since})
 	if r.Moved {
-		g.settleWithdrawn(v, r, groupstate.Acknowledged, done)
+		g.settleWithdrawn(buf, r, groupstate.Acknowledged, done)
 		return
 	}
-	if !r.DeadLetter || v.Gen() != r.Gen || v.Done(r.Seq) {
-		g.settleWithdrawn(v, r, groupstate.Skipped, done)
+	if !r.DeadLetter || buf.Gen() != r.Gen || buf.Done(r.Seq) {
+		g.settleWithdrawn(buf, r, groupstate.Skipped, done)
 		return
 	}
-	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
-	h.spawn(func() {
-		outcome, err := g.deadLetterOne(h.s.Store.Base, v, r.Gen, r.Seq, failures, reason)
-		h.mu.Lock()
-		defer h.unlock()
+	failures, reason := buf.FailuresOf(r.Seq), cmp.Or(r.Reason, buf.ReasonOf(r.Seq), reasonWithdrawn)
+	c.spawn(func() {
+		outcome, err := g.deadLetterOne(c.store.Base, buf, r.Gen, r.Seq, failures, reason)
+		c.mu.Lock()
+		defer c.unlock()
 		switch {
-		case h.endedBy != nil:
+		case c.endedBy != nil:
 			done(peer.ErrElsewhere)
-		case h.groups[r.Group] != g:
+		case c.groups[r.Group] != g:
 			done(&errcode.Error{Code: errcode.GroupNotFound})
 		case err != nil:
 			done(readError(err))
 		default:
-			g.settleWithdrawn(v, r, outcome, done)
+			g.settleWithdrawn(buf, r, outcome, done)
 			g.newMessages(domain.Dead)
 		}
 	})
 }
 
-// settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
-func (g *servedGroup) settleWithdrawn(v *readBuffer, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
-	if v.Gen() != r.Gen {
+// settleWithdrawn calls done once the journal has the settlement. The caller holds Coordinator.mu.
+func (g *servedGroup) settleWithdrawn(buf *readBuffer, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
+	if buf.Gen() != r.Gen {
 		done(errWithdrawReset)
 		return
 	}
-	v.Withdraw(r.Seq, o)
-	v.dropBody(r.Seq)
-	g.h.changed[v.name] = v.State
-	g.h.whenJournaled(done)
+	buf.Withdraw(r.Seq, o)
+	buf.dropBody(r.Seq)
+	g.coord.changed[buf.name] = buf.State
+	g.coord.whenJournaled(done)
 	g.serve()
 }

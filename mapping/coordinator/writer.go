@@ -13,134 +13,134 @@ import (
 )
 
 // whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
-// not block or take h.mu, because end calls it under that lock. The caller holds h.mu.
-func (h *Coordinator) whenJournaled(f func(error)) {
-	if h.failed {
+// not block or take Coordinator.mu, because end calls it under that lock. The caller holds Coordinator.mu.
+func (c *Coordinator) whenJournaled(f func(error)) {
+	if c.failed {
 		f(errFailed)
 		return
 	}
-	h.onJournaled = append(h.onJournaled, f)
-	h.wakeWriter()
+	c.onJournaled = append(c.onJournaled, f)
+	c.wakeWriter()
 }
 
-func (h *Coordinator) wakeWriter() { signal(h.writeSignal) }
+func (c *Coordinator) wakeWriter() { signal(c.writeSignal) }
 
-// recordChange schedules a write of the group state's operations within lazyWriteDelay. The caller holds h.mu.
-func (h *Coordinator) recordChange(v *readBuffer) {
-	h.changed[v.name] = v.State
-	h.announceIfWanted()
-	h.wakeWriterSoon()
+// recordChange schedules a write of the group state's operations within lazyWriteDelay. The caller holds Coordinator.mu.
+func (c *Coordinator) recordChange(buf *readBuffer) {
+	c.changed[buf.name] = buf.State
+	c.announceIfWanted()
+	c.wakeWriterSoon()
 }
 
-// wakeWriterSoon wakes the writer within lazyWriteDelay, so that a change can join a write for a request. The caller holds h.mu.
-func (h *Coordinator) wakeWriterSoon() {
-	if h.lazyTimer == nil {
-		h.lazyTimer = h.afterFunc(lazyWriteDelay, func() {
-			h.lazyTimer = nil
-			h.wakeWriter()
+// wakeWriterSoon wakes the writer within lazyWriteDelay, so that a change can join a write for a request. The caller holds Coordinator.mu.
+func (c *Coordinator) wakeWriterSoon() {
+	if c.lazyTimer == nil {
+		c.lazyTimer = c.afterFunc(lazyWriteDelay, func() {
+			c.lazyTimer = nil
+			c.wakeWriter()
 		})
 	}
 }
 
 // runWriter journals the operations, one write at a time, until the coordinator ends. Those that arise during a write join the next.
-func (h *Coordinator) runWriter(ctx context.Context) {
-	defer close(h.writerDone)
-	h.try(func() { h.writeUntilEnd(ctx) })
-	for len(h.inWrite) > 0 { // only after a panic
-		h.try(func() { callEach(&h.inWrite, errFailed) })
+func (c *Coordinator) runWriter(ctx context.Context) {
+	defer close(c.writerDone)
+	c.try(func() { c.writeUntilEnd(ctx) })
+	for len(c.inWrite) > 0 { // only after a panic
+		c.try(func() { callEach(&c.inWrite, errFailed) })
 	}
 }
 
-func (h *Coordinator) writeUntilEnd(ctx context.Context) {
+func (c *Coordinator) writeUntilEnd(ctx context.Context) {
 	for {
 		select {
-		case <-h.writeSignal:
+		case <-c.writeSignal:
 		case <-ctx.Done():
-			h.endGracefully(context.Cause(ctx))
+			c.endGracefully(context.Cause(ctx))
 			return
 		}
-		h.removeBeforeWrite(ctx)
-		lines, pageHeader, due := h.takeChanges(false)
-		h.locked(h.announceIfWanted) // after takeChanges, so that it covers every acknowledgement of this write
+		c.removeBeforeWrite(ctx)
+		lines, pageHeader, due := c.takeChanges(false)
+		c.locked(c.announceIfWanted) // after takeChanges, so that it covers every acknowledgement of this write
 		started := time.Now()
 		var err error
-		writes := due || pageHeader.Pending && !h.pendingJournaled
+		writes := due || pageHeader.Pending && !c.pendingJournaled
 		if writes {
 			// A stopping node finishes this write, and then journals the later changes.
-			more, cancel := extendContext(ctx, h.gracePeriod)
-			err = h.journal.Write(more, lines, pageHeader)
+			more, cancel := extendContext(ctx, c.gracePeriod)
+			err = c.journal.Write(more, lines, pageHeader)
 			cancel()
 		}
 		if err != nil {
-			h.end(err)
+			c.end(err)
 		} else if writes {
-			h.pendingJournaled = pageHeader.Pending
-			h.locked(func() {
-				h.lastWrite, h.leasesInWrite = started, 0
-				h.writing, h.writeTook = false, time.Since(started)
-				h.ackJournaled()
-				h.endEarlyWrite()
+			c.pendingJournaled = pageHeader.Pending
+			c.locked(func() {
+				c.lastWrite, c.leasesInWrite = started, 0
+				c.writing, c.writeTook = false, time.Since(started)
+				c.ackJournaled()
+				c.endEarlyWrite()
 			})
 		}
-		callEach(&h.inWrite, err)
+		callEach(&c.inWrite, err)
 		if err != nil {
 			return
 		}
-		h.startRemoving()
+		c.startRemoving()
 	}
 }
 
 // takeChanges returns the operations to write, the pages' other fields, and whether a write is due. It moves the waiting callbacks to
-// h.inWrite. The last write is a snapshot if the journal has grown since the previous one.
-func (h *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.failed {
+// c.inWrite. The last write is a snapshot if the journal has grown since the previous one.
+func (c *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.failed {
 		return nil, pageHeader, false
 	}
-	lines = make(map[string][]groupstate.Op, len(h.changed))
-	for name, l := range h.changed {
-		if ops := l.Unsaved(); len(ops) > 0 {
+	lines = make(map[string][]groupstate.Op, len(c.changed))
+	for name, state := range c.changed {
+		if ops := state.Unsaved(); len(ops) > 0 {
 			lines[name] = ops
 		}
 	}
-	clear(h.changed)
-	h.leasesInWrite, h.leasesUnwritten = h.leasesInWrite+h.leasesUnwritten, 0
-	h.inWrite, h.onJournaled = h.onJournaled, nil
-	due, h.mustWrite = h.mustWrite, false
-	snapshot := (due || len(lines) > 0) && h.journal.SnapshotDue() || last && h.journal.HasGrown()
-	for _, g := range h.groups {
+	clear(c.changed)
+	c.leasesInWrite, c.leasesUnwritten = c.leasesInWrite+c.leasesUnwritten, 0
+	c.inWrite, c.onJournaled = c.onJournaled, nil
+	due, c.mustWrite = c.mustWrite, false
+	snapshot := (due || len(lines) > 0) && c.journal.SnapshotDue() || last && c.journal.HasGrown()
+	for _, g := range c.groups {
 		if g.feed != nil {
-			g.feed.acks.writing = g.feed.v.Floor()
+			g.feed.acks.writing = g.feed.buffer.Floor()
 		}
 		if p := g.pusher(); p != nil {
 			p.writing = p.currentReservation()
 		}
-		for _, v := range g.buffers {
+		for _, buf := range g.buffers {
 			if snapshot {
-				lines[v.name] = v.Snapshot()
+				lines[buf.name] = buf.Snapshot()
 			}
 		}
 	}
-	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, RetainedRange: journal.RetainedRange(h.retainedToStore(snapshot))}
+	pageHeader = journal.Page{Pending: c.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, RetainedRange: journal.RetainedRange(c.retainedToStore(snapshot))}
 	if due = due || len(lines) > 0; due {
-		h.writing = true
-		pageHeader.LastKey = h.lastKey.toStore(snapshot)
+		c.writing = true
+		pageHeader.LastKey = c.lastKey.toStore(snapshot)
 	}
 	return lines, pageHeader, due
 }
 
-// hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
-func (h *Coordinator) hasPendingWorkLocked() bool {
-	if h.mover.Active() || h.space.pending() {
+// hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds Coordinator.mu.
+func (c *Coordinator) hasPendingWorkLocked() bool {
+	if c.mover.Active() || c.space.pending() {
 		return true
 	}
-	for _, g := range h.groups {
+	for _, g := range c.groups {
 		if g.forwarder != nil && g.forwarder.running {
 			return true
 		}
-		for _, v := range g.buffers {
-			if v.Out() > 0 || v.InGrace() || len(v.FirstDying(1)) > 0 {
+		for _, buf := range g.buffers {
+			if buf.Out() > 0 || buf.InGrace() || len(buf.FirstDying(1)) > 0 {
 				return true
 			}
 		}
@@ -148,11 +148,11 @@ func (h *Coordinator) hasPendingWorkLocked() bool {
 	return false
 }
 
-func (h *Coordinator) hasPendingWork() bool {
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	return h.hasPendingWorkLocked()
+func (c *Coordinator) hasPendingWork() bool {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	return c.hasPendingWorkLocked()
 }
 
 // signal wakes the goroutine that waits on a channel with a buffer of one, without blocking.
@@ -166,26 +166,26 @@ func signal(ch chan struct{}) {
 // A replaced coordinator finds out at its next write. Responses that involve no write need the checks in this file.
 
 // writeBeforeRejecting forces a write before a response that rejects a receipt handle, because a successor may have issued
-// that handle. The caller holds h.mu.
-func (h *Coordinator) writeBeforeRejecting(out settleResults) {
-	if !h.isExclusive(time.Now()) && slices.ContainsFunc(out.Rejected, func(r rejection) bool { return r != accepted }) {
-		h.mustWrite = true
+// that handle. The caller holds Coordinator.mu.
+func (c *Coordinator) writeBeforeRejecting(out settleResults) {
+	if !c.isExclusive(time.Now()) && slices.ContainsFunc(out.Rejected, func(r rejection) bool { return r != accepted }) {
+		c.mustWrite = true
 	}
 }
 
 // checkEvery is how often a coordinator that only serves reads checks whether it was replaced.
 const checkEvery = 30 * time.Second
 
-// stopIfFenced starts that check in the background if it is due, and stops a replaced coordinator. The caller holds h.mu.
-func (h *Coordinator) stopIfFenced() {
-	serves := h.base != nil // an OfflineState does not
-	if !serves || time.Since(h.lastWrite) < checkEvery || time.Since(h.lastCheck) < checkEvery {
+// stopIfFenced starts that check in the background if it is due, and stops a replaced coordinator. The caller holds Coordinator.mu.
+func (c *Coordinator) stopIfFenced() {
+	serves := c.base != nil // an OfflineState does not
+	if !serves || time.Since(c.lastWrite) < checkEvery || time.Since(c.lastCheck) < checkEvery {
 		return
 	}
-	h.lastCheck = time.Now()
-	h.spawn(func() {
-		if last, seq, err := h.s.lastPage(h.base, h.Q.Ref.Queue); err == nil && seq > 0 && last.Writer != h.journal.ID() {
-			h.handOverNow()
+	c.lastCheck = time.Now()
+	c.spawn(func() {
+		if last, seq, err := c.manager.lastPage(c.base, c.Queue.Ref.Queue); err == nil && seq > 0 && last.Writer != c.journal.ID() {
+			c.handOverNow()
 		}
 	})
 }
@@ -199,8 +199,8 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	n.writeThrough.Add(1)
 	all := n.AllCoordinators()
 	stored := make(chan error, len(all))
-	for _, h := range all {
-		h.try(func() { h.flush(func(err error) { stored <- err }) })
+	for _, c := range all {
+		c.try(func() { c.flush(func(err error) { stored <- err }) })
 	}
 	for range all {
 		select {
@@ -211,20 +211,20 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	return func() { n.writeThrough.Add(-1) }
 }
 
-// flush is whenJournaled for a caller that does not hold h.mu.
-func (h *Coordinator) flush(f func(error)) {
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy != nil {
-		f(h.endedBy)
+// flush is whenJournaled for a caller that does not hold Coordinator.mu.
+func (c *Coordinator) flush(f func(error)) {
+	c.mu.Lock()
+	defer c.unlock()
+	if c.endedBy != nil {
+		f(c.endedBy)
 		return
 	}
-	h.whenJournaled(f)
+	c.whenJournaled(f)
 }
 
-// writesThrough reports whether every response must wait for the journal. The caller holds h.mu.
-func (h *Coordinator) writesThrough() bool {
-	return h.leaving || h.s.Store.Base.Err() != nil || h.s.n.writeThrough.Load() > 0
+// writesThrough reports whether every response must wait for the journal. The caller holds Coordinator.mu.
+func (c *Coordinator) writesThrough() bool {
+	return c.leaving || c.store.Base.Err() != nil || c.node.writeThrough.Load() > 0
 }
 
 // A coordinator may deliver ahead of the journal only shortly after a write, and a quiet queue has had none. So a sender
@@ -250,37 +250,37 @@ type ackSpeed struct {
 }
 
 // NotifySending notifies the coordinator of a quiet standard queue, on any node, that this node is about to store messages.
-func (s *Manager) NotifySending(q *store.Queue) {
+func (m *Manager) NotifySending(q *store.Queue) {
 	if q.Mode != domain.Normal || q.IsTopic() {
 		return
 	}
 	now := time.Now().UnixMilli()
-	if now-s.lookupOf(q.Ref.Queue).lastSend.Swap(now) < journal.ExclusiveFor.Milliseconds() {
+	if now-m.lookupOf(q.Ref.Queue).lastSend.Swap(now) < journal.ExclusiveFor.Milliseconds() {
 		return
 	}
-	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
-		h.expectMessages()
-	} else if s.n.peers != nil {
-		s.n.peers.AnnounceSending(q.Ref.Queue)
+	if c := m.CoordinatorOf(q.Ref.Queue); c != nil {
+		c.expectMessages()
+	} else if m.node.peers != nil {
+		m.node.peers.AnnounceSending(q.Ref.Queue)
 	}
 }
 
 // expectMessages starts an early write if a poll is likely to gain from it.
-func (h *Coordinator) expectMessages() {
-	defer h.contain()
-	h.mu.Lock()
-	defer h.unlock()
-	stored := time.Now().Add(h.writeTook) // a send takes about as long as a journal write
-	if h.endedBy != nil || h.writing || h.early.running || h.writesThrough() || h.isExclusive(stored) {
+func (c *Coordinator) expectMessages() {
+	defer c.contain()
+	c.mu.Lock()
+	defer c.unlock()
+	stored := time.Now().Add(c.writeTook) // a send takes about as long as a journal write
+	if c.endedBy != nil || c.writing || c.early.running || c.writesThrough() || c.isExclusive(stored) {
 		return
 	}
-	for _, g := range h.groups {
+	for _, g := range c.groups {
 		if !g.gainsFromEarlyWrite() {
 			continue
 		}
-		if h.early.attempts++; h.early.attempts <= maxMisses || h.early.attempts%retryEvery == 0 {
-			h.early.running, h.mustWrite = true, true
-			h.wakeWriter()
+		if c.early.attempts++; c.early.attempts <= maxMisses || c.early.attempts%retryEvery == 0 {
+			c.early.running, c.mustWrite = true, true
+			c.wakeWriter()
 		}
 		return
 	}
@@ -298,17 +298,17 @@ func (g *servedGroup) gainsFromEarlyWrite() bool {
 
 // awaitsEarlyWrite reports whether leasing from a group state should wait for the early write. A lease would wait for it anyway, and
 // then for a write of its own. No poll may time out meanwhile, because its empty response would be wrong.
-func (g *servedGroup) awaitsEarlyWrite(v *readBuffer, now time.Time) bool {
-	return g.h.early.running && v.kind == domain.Live && !g.h.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
+func (g *servedGroup) awaitsEarlyWrite(buf *readBuffer, now time.Time) bool {
+	return g.coord.early.running && buf.kind == domain.Live && !g.coord.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
 }
 
-// endEarlyWrite follows every successful journal write, and serves the polls that have waited. The caller holds h.mu.
-func (h *Coordinator) endEarlyWrite() {
-	if !h.early.running {
+// endEarlyWrite follows every successful journal write, and serves the polls that have waited. The caller holds Coordinator.mu.
+func (c *Coordinator) endEarlyWrite() {
+	if !c.early.running {
 		return
 	}
-	h.early.running = false
-	for _, g := range h.groups {
+	c.early.running = false
+	for _, g := range c.groups {
 		if g.hasPolls() {
 			g.serve()
 		}
@@ -316,11 +316,11 @@ func (h *Coordinator) endEarlyWrite() {
 }
 
 // recordSettled follows a request that settles messages of a group state.
-func (g *servedGroup) recordSettled(v *readBuffer) {
-	if v.kind == domain.Redriven { // see purgeRedriven
-		g.h.s.n.Freeing.Announce(g.h.s.Store.ID)
+func (g *servedGroup) recordSettled(buf *readBuffer) {
+	if buf.kind == domain.Redriven { // see purgeRedriven
+		g.coord.node.Freeing.Announce(g.coord.store.ID)
 	}
-	if v.kind == domain.Live && v.Out() == 0 {
+	if buf.kind == domain.Live && buf.Out() == 0 {
 		g.ackSpeed.prompt = time.Now().UnixMilli()-g.ackSpeed.responded.Load() < lazyWriteDelay.Milliseconds()
 	}
 }

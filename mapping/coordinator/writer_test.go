@@ -16,18 +16,18 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 			t.Parallel()
 			a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			a.consume(t, 1, 0)
-			h := a.CoordinatorOf(a.q.Ref.Queue)
+			c := a.CoordinatorOf(a.q.Ref.Queue)
 			stored := make(chan error, 1)
-			h.mu.Lock()
-			v, now := h.group(a.group).buffer(domain.Live), time.Now()
+			c.mu.Lock()
+			buf, now := c.group(a.group).buffer(domain.Live), time.Now()
 			for first := uint64(1); first < out; first += 2 {
-				v.Read(first, 0, true, 0)
-				v.Read(first+1, 0, true, 0)
-				v.Lease(0, 1<<40+first, now.UnixMilli(), now.Add(time.Hour).UnixMilli(), []uint64{first, first + 1})
+				buf.Read(first, 0, true, 0)
+				buf.Read(first+1, 0, true, 0)
+				buf.Lease(0, 1<<40+first, now.UnixMilli(), now.Add(time.Hour).UnixMilli(), []uint64{first, first + 1})
 			}
-			h.recordChange(v)
-			h.whenJournaled(func(err error) { stored <- err })
-			h.mu.Unlock()
+			c.recordChange(buf)
+			c.whenJournaled(func(err error) { stored <- err })
+			c.mu.Unlock()
 			if err := <-stored; err != nil {
 				t.Fatal(err)
 			}
@@ -35,9 +35,9 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 				a.end()
 			}
 			b.takeOver(t)
-			l, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
-			if err != nil || l.Out != out {
-				t.Errorf("the successor knows of %d in-flight messages, want %d: %v", l.Out, out, err)
+			p, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
+			if err != nil || p.Out != out {
+				t.Errorf("the successor knows of %d in-flight messages, want %d: %v", p.Out, out, err)
 			}
 		})
 	}

@@ -18,11 +18,11 @@ func TestWriteThroughPreventsRedelivery(t *testing.T) {
 			a.send(t, "settled", "held", "free")
 			a.settle(t, a.consume(t, 1, 5*time.Second), 0) // just after a write, the coordinator responds ahead of the journal
 			if when == "after" {
-				defer a.n.WriteThrough(t.Context())()
+				defer a.node.WriteThrough(t.Context())()
 			}
 			inFlight := a.consume(t, 1, 5*time.Second)
 			if when == "before" {
-				defer a.n.WriteThrough(t.Context())()
+				defer a.node.WriteThrough(t.Context())()
 			}
 			a.CoordinatorOf(a.q.Ref.Queue).end(journal.ErrFenced) // it stores nothing more
 			if got := b.consume(t, 10, 5*time.Second).bodies(); !slices.Equal(got, []string{"free"}) {

@@ -12,11 +12,11 @@ type Failure struct {
 }
 
 // LastFailure returns the latest failed attempt, if any. Its time is not journaled, so At is 0 after a replay.
-func (l *State) LastFailure() Failure { return l.lastFailure }
+func (s *State) LastFailure() Failure { return s.lastFailure }
 
 // ReasonOf returns the reason for the last failure of an unsettled message, or "".
-func (l *State) ReasonOf(seq uint64) string {
-	if m := l.tracked[seq]; m != nil {
+func (s *State) ReasonOf(seq uint64) string {
+	if m := s.tracked[seq]; m != nil {
 		return m.reason
 	}
 	return ""
@@ -34,9 +34,9 @@ type Activity struct {
 }
 
 // AddActivity adds the counts for the messages from sequence first on to a.
-func (l *State) AddActivity(a *Activity, now int64, first uint64) {
-	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
-	for seq, m := range l.tracked {
+func (s *State) AddActivity(a *Activity, now int64, first uint64) {
+	a.LastFailure = max(a.LastFailure, s.lastFailure.At)
+	for seq, m := range s.tracked {
 		switch {
 		case seq < first:
 		case m.batch != nil && m.failures > 0:
@@ -45,9 +45,9 @@ func (l *State) AddActivity(a *Activity, now int64, first uint64) {
 			a.Delayed++
 		}
 	}
-	for m := range l.keyHeads(first) {
-		k := l.orderedKeys[m.key]
-		if m.batch == nil && m.deliverableAt() <= now && !l.peerBlocks(m.key) && (k == nil || l.canFollow(k, m.seq)) {
+	for m := range s.keyHeads(first) {
+		k := s.orderedKeys[m.key]
+		if m.batch == nil && m.deliverableAt() <= now && !s.peerBlocks(m.key) && (k == nil || s.canFollow(k, m.seq)) {
 			a.OpenKeys++
 		} else {
 			a.ClosedKeys++
@@ -60,7 +60,7 @@ func (l *State) AddActivity(a *Activity, now int64, first uint64) {
 }
 
 // HasKey reports whether a FIFO group has waiting or in-flight messages with the given group key hash.
-func (l *State) HasKey(key uint64) bool { return l.orderedKeys[key] != nil }
+func (s *State) HasKey(key uint64) bool { return s.orderedKeys[key] != nil }
 
 // BlockedKey describes a FIFO group key whose first message has failed, which blocks the later ones.
 type BlockedKey struct {
@@ -75,16 +75,16 @@ type BlockedKey struct {
 }
 
 // BlockedKeys yields the blocked keys in no particular order. It ignores messages before sequence first.
-func (l *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
+func (s *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 	return func(yield func(BlockedKey) bool) {
-		for m := range l.keyHeads(first) {
+		for m := range s.keyHeads(first) {
 			if m.failures == 0 {
 				continue
 			}
 			b := BlockedKey{Key: m.key, Seq: m.seq, Failures: m.failures, Reason: m.reason, Since: m.blockedSince(now), InFlight: m.batch != nil}
-			b.Behind = max(l.countOfKey(m.key), 1) - 1
-			if l.redriven {
-				b.Behind += l.peer.countOfKey(m.key)
+			b.Behind = max(s.countOfKey(m.key), 1) - 1
+			if s.redriven {
+				b.Behind += s.peer.countOfKey(m.key)
 			}
 			if b.InFlight {
 				b.Next = m.batch.deadline(slices.Index(m.batch.seqs, m.seq))
@@ -100,33 +100,33 @@ func (l *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 
 func (m *message) blockedSince(now int64) int64 { return cmp.Or(m.firstDelivered, m.stored, now) }
 
-func (l *State) countOfKey(key uint64) uint64 {
-	n := l.backlogs.byKey[key].Count(0)
-	if k := l.orderedKeys[key]; k != nil {
+func (s *State) countOfKey(key uint64) uint64 {
+	n := s.backlogs.byKey[key].Count(0)
+	if k := s.orderedKeys[key]; k != nil {
 		n += uint64(len(k.waiting) + len(k.inFlight))
 	}
 	return n
 }
 
 // keyHeads yields the earliest tracked message of each FIFO key, from sequence first on.
-func (l *State) keyHeads(first uint64) iter.Seq[*message] {
-	first = max(first, l.purged+1)
+func (s *State) keyHeads(first uint64) iter.Seq[*message] {
+	first = max(first, s.purged+1)
 	return func(yield func(*message) bool) {
-		if !l.ordered {
+		if !s.ordered {
 			return
 		}
 		unread := make(map[uint64]*message) // each key's first message beyond the read position; orderedKeys may lack these messages
-		for _, seq := range l.ahead {
-			if m := l.tracked[seq]; seq >= first && unread[m.key] == nil {
+		for _, seq := range s.ahead {
+			if m := s.tracked[seq]; seq >= first && unread[m.key] == nil {
 				unread[m.key] = m
 			}
 		}
-		for key, k := range l.orderedKeys {
+		for key, k := range s.orderedKeys {
 			head := unread[key]
 			delete(unread, key)
 			for _, seqs := range [...]sortedSeqs{k.inFlight, k.waiting} {
 				if i, _ := slices.BinarySearch(seqs, first); i < len(seqs) && (head == nil || seqs[i] < head.seq) {
-					head = l.tracked[seqs[i]]
+					head = s.tracked[seqs[i]]
 				}
 			}
 			if head != nil && !yield(head) {

@@ -11,20 +11,20 @@ func TestAttemptIsRepeatableWhileItsBatchIsUnchanged(t *testing.T) {
 	}{
 		"unchanged": {func(*State) {}, 99, true},
 		"too old":   {func(*State) {}, 100, false},
-		"repeated":  {func(l *State) { l.Repeat(id, 300); l.Tick(299, "") }, 0, true},
-		"expired":   {func(l *State) { l.Repeat(id, 150); l.Tick(150, "") }, 0, false},
-		"deleted":   {func(l *State) { l.Settle(id, 1) }, 0, false},
-		"settled":   {func(l *State) { l.Settle(id, 1); l.Settle(id, 2) }, 0, false},
-		"skipped":   {func(l *State) { l.Withdraw(1, Skipped); l.Withdraw(2, Skipped) }, 0, false},
-		"extended":  {func(l *State) { l.Extend(id, 2, 200) }, 0, false},
-		"released":  {func(l *State) { l.Fail(id, 1, 0, "") }, 0, false},
-		"reset":     {func(l *State) { l.Begin(1, 1) }, 0, false},
+		"repeated":  {func(s *State) { s.Repeat(id, 300); s.Tick(299, "") }, 0, true},
+		"expired":   {func(s *State) { s.Repeat(id, 150); s.Tick(150, "") }, 0, false},
+		"deleted":   {func(s *State) { s.Settle(id, 1) }, 0, false},
+		"settled":   {func(s *State) { s.Settle(id, 1); s.Settle(id, 2) }, 0, false},
+		"skipped":   {func(s *State) { s.Withdraw(1, Skipped); s.Withdraw(2, Skipped) }, 0, false},
+		"extended":  {func(s *State) { s.Extend(id, 2, 200) }, 0, false},
+		"released":  {func(s *State) { s.Fail(id, 1, 0, "") }, 0, false},
+		"reset":     {func(s *State) { s.Begin(1, 1) }, 0, false},
 	} {
-		l := newPerMessage(t)
-		l.Lease(attempt, id, 100, 200, l.Next(100, 2))
-		c.change(l)
-		for source, ops := range map[string][]Op{"memory": nil, "snapshot": l.Snapshot(), "journal": l.Unsaved()} {
-			state := l
+		s := newPerMessage(t)
+		s.Lease(attempt, id, 100, 200, s.Next(100, 2))
+		c.change(s)
+		for source, ops := range map[string][]Op{"memory": nil, "snapshot": s.Snapshot(), "journal": s.Unsaved()} {
+			state := s
 			if ops != nil {
 				state = New(true)
 			}

@@ -20,33 +20,33 @@ type backlogThresholds struct {
 	perKey  int // threshold for the number of waiting messages of one key
 }
 
-func (l *State) HasBacklog() bool { return l.backlogs.runs > 0 }
+func (s *State) HasBacklog() bool { return s.backlogs.runs > 0 }
 
 // joinsBacklog reports whether the key's next message goes into its backlog. Without keys, reading further would gain nothing.
-func (l *State) joinsBacklog(key uint64) bool {
-	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Capacity()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
+func (s *State) joinsBacklog(key uint64) bool {
+	return s.backlogs.byKey[key] != nil || s.keyed && len(s.tracked) >= min(s.thresholds.tracked, s.Capacity()/2) && s.waitingBefore(key, s.read) >= s.thresholds.perKey
 }
 
 // waitingBefore counts the key's tracked messages that await delivery. In a FIFO group, only those before seq count.
-func (l *State) waitingBefore(key, seq uint64) int {
-	if k := l.orderedKeys[key]; k != nil {
+func (s *State) waitingBefore(key, seq uint64) int {
+	if k := s.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
 	}
-	if k := l.ring.byKey[key]; k != nil {
+	if k := s.ring.byKey[key]; k != nil {
 		return len(k.seqs)
 	}
 	return 0
 }
 
 // refillFromBacklogs tracks backlog messages of each key that has few left, and at least enough for a batch of the given size.
-func (l *State) refillFromBacklogs(batch int) {
-	for key, runs := range l.backlogs.byKey {
+func (s *State) refillFromBacklogs(batch int) {
+	for key, runs := range s.backlogs.byKey {
 		// A FIFO key needs no capacity check: with one batch in flight, it never needs more entries than when its backlog began.
-		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Capacity()) {
+		for len(runs) > 0 && s.waitingBefore(key, runs[0][0]) < max(s.thresholds.perKey, batch) && (s.ordered || len(s.tracked) < MaxKnown && len(s.tracked)-len(s.ahead) < s.Capacity()) {
 			seq := runs[0][0]
-			l.backlogs.removeOf(key, Run{seq, seq})
-			l.makeAvailable(l.track(seq, key))
-			runs = l.backlogs.byKey[key]
+			s.backlogs.removeOf(key, Run{seq, seq})
+			s.makeAvailable(s.track(seq, key))
+			runs = s.backlogs.byKey[key]
 		}
 	}
 }

@@ -30,43 +30,43 @@ type window struct {
 }
 
 // SetCapacity sets the value of Tracked at which the state is Full. Lowering it evicts nothing.
-func (l *State) SetCapacity(entries int) { l.window.capacity = max(entries, 1) }
+func (s *State) SetCapacity(entries int) { s.window.capacity = max(entries, 1) }
 
 // Capacity returns the value of SetCapacity. MaxKnown is the default and the maximum.
-func (l *State) Capacity() int {
-	if l.window.capacity == 0 {
+func (s *State) Capacity() int {
+	if s.window.capacity == 0 {
 		return MaxKnown
 	}
-	return min(l.window.capacity, MaxKnown)
+	return min(s.window.capacity, MaxKnown)
 }
 
 // Tracked counts the messages and backlog ranges that use capacity. It excludes journaled messages beyond the read position: if those
 // filled the capacity, a FIFO group could never read up to them.
-func (l *State) Tracked() int { return len(l.tracked) - len(l.ahead) + l.backlogs.runs }
+func (s *State) Tracked() int { return len(s.tracked) - len(s.ahead) + s.backlogs.runs }
 
 // Pinned estimates how many messages cannot be evicted from memory, because they are in flight or were requeued.
-func (l *State) Pinned() int {
-	return min(l.inFlight+len(l.lists[prompt])+len(l.lists[retry])+len(l.lists[delayed]), l.Tracked())
+func (s *State) Pinned() int {
+	return min(s.inFlight+len(s.lists[prompt])+len(s.lists[retry])+len(s.lists[delayed]), s.Tracked())
 }
 
-// Footprint estimates the heap size of l in bytes.
-func (l *State) Footprint() int64 {
-	keys := len(l.orderedKeys) + len(l.ring.byKey) + len(l.backlogs.byKey)
-	l.window.slots = max(l.window.slots, l.slotsInUse())
-	runs := l.backlogs.runs + len(l.settled) + len(l.timers)
-	return int64(stateCost + len(l.tracked)*messageCost + keys*keyCost + l.window.slots*slotCost + runs*runCost + len(l.batches)*batchCost + l.window.reasons)
+// Footprint estimates the heap size of s in bytes.
+func (s *State) Footprint() int64 {
+	keys := len(s.orderedKeys) + len(s.ring.byKey) + len(s.backlogs.byKey)
+	s.window.slots = max(s.window.slots, s.slotsInUse())
+	runs := s.backlogs.runs + len(s.settled) + len(s.timers)
+	return int64(stateCost + len(s.tracked)*messageCost + keys*keyCost + s.window.slots*slotCost + runs*runCost + len(s.batches)*batchCost + s.window.reasons)
 }
 
 // ReasonBytes returns the bytes of memory that failure reasons use. Footprint includes them.
-func (l *State) ReasonBytes() int64 { return int64(l.window.reasons) }
+func (s *State) ReasonBytes() int64 { return int64(s.window.reasons) }
 
-func (l *State) setReason(m *message, reason string) {
-	l.window.reasons += len(reason) - len(m.reason)
+func (s *State) setReason(m *message, reason string) {
+	s.window.reasons += len(reason) - len(m.reason)
 	m.reason = reason
 }
 
-func (l *State) slotsInUse() int {
-	return len(l.tracked) + len(l.orderedKeys) + len(l.ring.byKey) + len(l.backlogs.byKey) + len(l.batches)
+func (s *State) slotsInUse() int {
+	return len(s.tracked) + len(s.orderedKeys) + len(s.ring.byKey) + len(s.backlogs.byKey) + len(s.batches)
 }
 
 // evictable reports whether the message has no delivery state, so that rereading it from the stream fully restores it.
@@ -76,17 +76,17 @@ func (m *message) evictable() bool {
 
 // Shed evicts all but keep of the never-delivered messages and ranges, moves the read position back, and reports whether it evicted any. It
 // never evicts redriven messages, which must keep blocking the live messages of their keys.
-func (l *State) Shed(keep int) bool {
-	if l.redriven || l.ledger.Shared || l.Tracked() <= keep {
+func (s *State) Shed(keep int) bool {
+	if s.redriven || s.ledger.Shared || s.Tracked() <= keep {
 		return false
 	}
 	var starts []uint64
-	for seq, m := range l.tracked {
-		if seq <= l.read && seq > l.purged && m.evictable() {
+	for seq, m := range s.tracked {
+		if seq <= s.read && seq > s.purged && m.evictable() {
 			starts = append(starts, seq)
 		}
 	}
-	for _, runs := range l.backlogs.byKey {
+	for _, runs := range s.backlogs.byKey {
 		for _, r := range runs {
 			starts = append(starts, r[0])
 		}
@@ -95,72 +95,72 @@ func (l *State) Shed(keep int) bool {
 		return false
 	}
 	slices.Sort(starts)
-	l.rewind(starts[keep] - 1)
+	s.rewind(starts[keep] - 1)
 	return true
 }
 
 // rewind moves the read position back to the given sequence, and evicts later messages that have no delivery state.
-func (l *State) rewind(to uint64) {
-	later := Run{to + 1, l.read}
-	l.backlogs.remove(later)
+func (s *State) rewind(to uint64) {
+	later := Run{to + 1, s.read}
+	s.backlogs.remove(later)
 	var kept []uint64
-	for _, seq := range slices.Backward(l.trackedIn(later)) {
-		m := l.tracked[seq]
+	for _, seq := range slices.Backward(s.trackedIn(later)) {
+		m := s.tracked[seq]
 		if m.evictable() {
-			l.untrack(seq)
+			s.untrack(seq)
 			continue
 		}
-		if kept = append(kept, seq); l.ordered && m.batch == nil {
-			l.leaveKey(m)
+		if kept = append(kept, seq); s.ordered && m.batch == nil {
+			s.leaveKey(m)
 		}
 	}
 	slices.Reverse(kept)
-	l.ahead = append(kept, l.ahead...)
-	l.read, l.window.scanned = to, max(l.window.scanned, l.read)
+	s.ahead = append(kept, s.ahead...)
+	s.read, s.window.scanned = to, max(s.window.scanned, s.read)
 }
 
 // Scanned returns the sequence up to which every message is settled, is in memory, or was evicted by Shed.
-func (l *State) Scanned() uint64 { return l.nextUnsettled(max(l.read, l.window.scanned)) - 1 }
+func (s *State) Scanned() uint64 { return s.nextUnsettled(max(s.read, s.window.scanned)) - 1 }
 
 // ShedFrom counts the messages from sequence first on that Shed has evicted and that have not been read again.
-func (l *State) ShedFrom(first uint64) int {
-	from, to := max(first, l.read+1, l.floor+1, l.purged+1), l.window.scanned
+func (s *State) ShedFrom(first uint64) int {
+	from, to := max(first, s.read+1, s.floor+1, s.purged+1), s.window.scanned
 	if from > to {
 		return 0
 	}
-	i, _ := slices.BinarySearch(l.ahead, from)
-	j, _ := slices.BinarySearch(l.ahead, to+1)
-	return int(to-from+1-l.settled.Count(from)+l.settled.Count(to+1)) - (j - i)
+	i, _ := slices.BinarySearch(s.ahead, from)
+	j, _ := slices.BinarySearch(s.ahead, to+1)
+	return int(to-from+1-s.settled.Count(from)+s.settled.Count(to+1)) - (j - i)
 }
 
 // ForgetBatches frees all batches if none is in flight. They serve to check receipt handles, so the group must issue none.
-func (l *State) ForgetBatches() {
-	if l.inFlight == 0 && len(l.timers) > 0 {
-		clear(l.batches)
-		l.timers = slices.DeleteFunc(l.timers, func(m timer) bool { return m.batch })
-		slices.SortFunc(l.timers, timer.compare)
-		l.ended, l.keptTimers = nil, 0
+func (s *State) ForgetBatches() {
+	if s.inFlight == 0 && len(s.timers) > 0 {
+		clear(s.batches)
+		s.timers = slices.DeleteFunc(s.timers, func(t timer) bool { return t.batch })
+		slices.SortFunc(s.timers, timer.compare)
+		s.ended, s.keptTimers = nil, 0
 	}
 }
 
 // Compact frees the excess capacity of maps and slices that have shrunk a lot.
-func (l *State) Compact() {
-	if l.window.slots <= 2*l.slotsInUse()+32 {
+func (s *State) Compact() {
+	if s.window.slots <= 2*s.slotsInUse()+32 {
 		return
 	}
-	l.tracked, l.batches = resized(l.tracked), resized(l.batches)
-	l.orderedKeys, l.ring.byKey, l.backlogs.byKey = resized(l.orderedKeys), resized(l.ring.byKey), resized(l.backlogs.byKey)
-	for id := range l.lists {
-		l.lists[id] = copied(l.lists[id])
+	s.tracked, s.batches = resized(s.tracked), resized(s.batches)
+	s.orderedKeys, s.ring.byKey, s.backlogs.byKey = resized(s.orderedKeys), resized(s.ring.byKey), resized(s.backlogs.byKey)
+	for id := range s.lists {
+		s.lists[id] = copied(s.lists[id])
 	}
-	for _, k := range l.orderedKeys {
+	for _, k := range s.orderedKeys {
 		k.waiting = copied(k.waiting)
 	}
-	for _, k := range l.ring.byKey {
+	for _, k := range s.ring.byKey {
 		k.seqs = copied(k.seqs)
 	}
-	l.settled, l.ahead, l.exhausted, l.ended, l.timers = copied(l.settled), copied(l.ahead), copied(l.exhausted), copied(l.ended), copied(l.timers)
-	l.window.slots = l.slotsInUse()
+	s.settled, s.ahead, s.exhausted, s.ended, s.timers = copied(s.settled), copied(s.ahead), copied(s.exhausted), copied(s.ended), copied(s.timers)
+	s.window.slots = s.slotsInUse()
 }
 
 // resized copies m into a map of minimal size. maps.Clone would keep the capacity.

@@ -4,30 +4,30 @@ import "slices"
 
 // Lease puts seqs, a prefix of the result of Next, in flight as batch id. until is the end of the visibility timeout. Unless
 // attempt is 0, the request is Repeatable, and seqs has at most 16 messages.
-func (l *State) Lease(attempt, id uint64, now, until int64, seqs []uint64) {
-	l.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Attempt: attempt}, seqs)
+func (s *State) Lease(attempt, id uint64, now, until int64, seqs []uint64) {
+	s.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Attempt: attempt}, seqs)
 }
 
 // Lend is Lease for a client that only looks at the messages: the end of the visibility timeout releases them, and counts no failure.
-func (l *State) Lend(id uint64, now, until int64, seqs []uint64) {
-	l.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Lent: true}, seqs)
+func (s *State) Lend(id uint64, now, until int64, seqs []uint64) {
+	s.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Lent: true}, seqs)
 }
 
 // lease applies o to each part of seqs.
-func (l *State) lease(o Op, seqs []uint64) {
-	l.advance(seqs)
-	o.DeliveryConfirmed = l.perMessage
+func (s *State) lease(o Op, seqs []uint64) {
+	s.advance(seqs)
+	o.DeliveryConfirmed = s.perMessage
 	for part := range slices.Chunk(seqs, partSize) {
-		o.Seqs, o.Keys = part, l.keysOf(part)
-		l.do(o)
+		o.Seqs, o.Keys = part, s.keysOf(part)
+		s.do(o)
 		o.Batch = partID(o.Batch, 1)
 	}
 }
 
 // keysOf returns Op.Keys for the messages.
-func (l *State) keysOf(seqs []uint64) (keys []uint64) {
+func (s *State) keysOf(seqs []uint64) (keys []uint64) {
 	for i, seq := range seqs {
-		if m := l.tracked[seq]; m != nil && m.key != 0 {
+		if m := s.tracked[seq]; m != nil && m.key != 0 {
 			if keys == nil {
 				keys = make([]uint64, len(seqs))
 			}
@@ -45,33 +45,33 @@ type Delivery struct {
 }
 
 // Leased returns the messages of a batch and the end of their visibility timeout, or nothing unless all are in flight.
-func (l *State) Leased(id uint64) (all []Delivery, until int64) {
-	if l.batches[id] == nil {
+func (s *State) Leased(id uint64) (all []Delivery, until int64) {
+	if s.batches[id] == nil {
 		return nil, 0
 	}
-	for b := range l.parts(id) {
+	for b := range s.parts(id) {
 		if b.inFlight != fullMask(len(b.seqs)) {
 			return nil, 0
 		}
 		for _, seq := range b.seqs {
-			m := l.tracked[seq]
+			m := s.tracked[seq]
 			all = append(all, Delivery{seq, m.failures, m.firstDelivered})
 		}
 	}
-	return all, l.batches[id].until
+	return all, s.batches[id].until
 }
 
 // Given returns the time at which message seq was delivered in batch id, in Unix milliseconds, or 0 if the batch is unknown.
-func (l *State) Given(id, seq uint64) int64 {
-	if b, _ := l.find(id, seq); b != nil {
+func (s *State) Given(id, seq uint64) int64 {
+	if b, _ := s.find(id, seq); b != nil {
 		return b.delivered
 	}
 	return 0
 }
 
 // BatchOf returns the ID of the batch in which a message is in flight.
-func (l *State) BatchOf(seq uint64) (id uint64, inFlight bool) {
-	if m := l.tracked[seq]; m != nil && m.batch != nil {
+func (s *State) BatchOf(seq uint64) (id uint64, inFlight bool) {
+	if m := s.tracked[seq]; m != nil && m.batch != nil {
 		return m.batch.id, true
 	}
 	return 0, false
@@ -91,25 +91,25 @@ const (
 
 // find returns the batch of a delivery and the message's bit in its masks, which is 0 if there is no such delivery. Migrated deliveries are
 // found by seq alone, because their batch IDs are unknown.
-func (l *State) find(id, seq uint64) (*batch, uint16) {
+func (s *State) find(id, seq uint64) (*batch, uint16) {
 	for offset := range maxParts {
-		if b := l.batches[partID(id, offset)]; b != nil {
+		if b := s.batches[partID(id, offset)]; b != nil {
 			if i := slices.Index(b.seqs, seq); i >= 0 {
 				return b, 1 << i
 			}
 		}
 	}
-	b := l.batches[id]
-	if m := l.tracked[seq]; b == nil && m != nil && m.batch != nil && m.batch.id < firstKnownBatch {
+	b := s.batches[id]
+	if m := s.tracked[seq]; b == nil && m != nil && m.batch != nil && m.batch.id < firstKnownBatch {
 		return m.batch, 1 << slices.Index(m.batch.seqs, seq)
 	}
 	return b, 0
 }
 
-func (l *State) Fate(id, seq uint64) Fate {
-	b, bit := l.find(id, seq)
+func (s *State) Fate(id, seq uint64) Fate {
+	b, bit := s.find(id, seq)
 	switch {
-	case bit == 0 && l.Done(seq):
+	case bit == 0 && s.Done(seq):
 		return Settled
 	case bit == 0:
 		return Ended
@@ -124,116 +124,116 @@ func (l *State) Fate(id, seq uint64) Fate {
 }
 
 // Knows reports whether a batch is in memory. A batch is dropped once its own receipt handles have acknowledged all its messages.
-func (l *State) Knows(id uint64) bool {
-	for range l.parts(id) {
+func (s *State) Knows(id uint64) bool {
+	for range s.parts(id) {
 		return true
 	}
 	return false
 }
 
 // First reports whether message seq is the first in-flight message of its message group key in batch id.
-func (l *State) First(id, seq uint64) bool {
-	m := l.firstOfKey(id, seq)
+func (s *State) First(id, seq uint64) bool {
+	m := s.firstOfKey(id, seq)
 	return m != nil && m.seq == seq
 }
 
 // CanSettleUnknown reports whether an unknown batch can acknowledge a message: it must be waiting in an unordered group. Such batches come
 // from an earlier version, or from a node that crashed before it journaled the lease.
-func (l *State) CanSettleUnknown(id, seq uint64) bool {
-	m := l.tracked[seq]
-	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
+func (s *State) CanSettleUnknown(id, seq uint64) bool {
+	m := s.tracked[seq]
+	return !s.ordered && m != nil && m.batch == nil && !s.isExhausted(m) && !s.Knows(id)
 }
 
-// FailuresOf returns the number of failed delivery attempts of message seq, or 0 if l does not hold the message in memory.
-func (l *State) FailuresOf(seq uint64) int {
-	if m := l.tracked[seq]; m != nil {
+// FailuresOf returns the number of failed delivery attempts of message seq, or 0 if s does not hold the message in memory.
+func (s *State) FailuresOf(seq uint64) int {
+	if m := s.tracked[seq]; m != nil {
 		return m.failures
 	}
 	return 0
 }
 
-// FirstDeliveryOf returns when message seq was first delivered, in Unix milliseconds, or 0 if l does not know.
-func (l *State) FirstDeliveryOf(seq uint64) int64 {
-	if m := l.tracked[seq]; m != nil {
+// FirstDeliveryOf returns when message seq was first delivered, in Unix milliseconds, or 0 if s does not know.
+func (s *State) FirstDeliveryOf(seq uint64) int64 {
+	if m := s.tracked[seq]; m != nil {
 		return m.firstDelivered
 	}
 	return 0
 }
 
 // Settle acknowledges the delivery of message seq in batch id.
-func (l *State) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
+func (s *State) Settle(id, seq uint64) { s.SettleAs(id, seq, Acknowledged) }
 
 // SettleAs is Settle with another outcome.
-func (l *State) SettleAs(id, seq uint64, o Outcome) {
-	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opSettle, Batch: b.id, Indexes: bit, outcome: o})
-	} else if l.CanSettleUnknown(id, seq) {
-		l.FinishAs(SeqRanges{{seq, seq}}, o)
+func (s *State) SettleAs(id, seq uint64, o Outcome) {
+	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		s.do(Op{Do: opSettle, Batch: b.id, Indexes: bit, outcome: o})
+	} else if s.CanSettleUnknown(id, seq) {
+		s.FinishAs(SeqRanges{{seq, seq}}, o)
 	}
 }
 
 // Fail records a failure that the client has reported. The message can be redelivered at time from.
-func (l *State) Fail(id, seq uint64, from int64, reason string) {
-	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Reported: bit, From: from, Reason: reason})
+func (s *State) Fail(id, seq uint64, from int64, reason string) {
+	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		s.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Reported: bit, From: from, Reason: reason})
 	}
 }
 
 // Return requeues an in-flight message that reached no client, or that the client did not fail. It counts no failure.
-func (l *State) Return(id, seq uint64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit})
+func (s *State) Return(id, seq uint64) {
+	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		s.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit})
 	}
 }
 
 // Release requeues an in-flight message at the client's request, for redelivery at time from. It counts no failure.
-func (l *State) Release(id, seq uint64, from int64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Reported: bit, From: from})
+func (s *State) Release(id, seq uint64, from int64) {
+	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		s.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Reported: bit, From: from})
 	}
 }
 
 // ReturnAll is ReturnBatch if message seq was delivered in batch id.
-func (l *State) ReturnAll(id, seq uint64) {
-	if b, bit := l.find(id, seq); bit != 0 {
-		l.ReturnBatch(b.id)
+func (s *State) ReturnAll(id, seq uint64) {
+	if b, bit := s.find(id, seq); bit != 0 {
+		s.ReturnBatch(b.id)
 	}
 }
 
 // ReturnBatch requeues all in-flight messages of a batch, without counting failed attempts.
-func (l *State) ReturnBatch(id uint64) {
-	for b := range l.parts(id) {
+func (s *State) ReturnBatch(id uint64) {
+	for b := range s.parts(id) {
 		if b.inFlight != 0 {
-			l.do(Op{Do: opRequeue, Batch: b.id, Indexes: b.inFlight})
+			s.do(Op{Do: opRequeue, Batch: b.id, Indexes: b.inFlight})
 		}
 	}
 }
 
 // Extend sets the visibility deadline of an in-flight message.
-func (l *State) Extend(id, seq uint64, until int64) {
-	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opExtend, Batch: b.id, Indexes: bit, Until: until})
+func (s *State) Extend(id, seq uint64, until int64) {
+	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
+		s.do(Op{Do: opExtend, Batch: b.id, Indexes: bit, Until: until})
 	}
 }
 
 // Hide postpones the delivery of a waiting message until time from.
-func (l *State) Hide(seq uint64, from int64) {
-	if m := l.tracked[seq]; m != nil && m.batch == nil {
+func (s *State) Hide(seq uint64, from int64) {
+	if m := s.tracked[seq]; m != nil && m.batch == nil {
 		o := m.state()
-		if o.From = from; l.grace.has(seq) {
+		if o.From = from; s.grace.has(seq) {
 			o.Grace = from + minGrace
 		}
-		l.do(o)
+		s.do(o)
 	}
 }
 
 // DeliveryConfirmed records that the client has received a batch, so its timeouts count as failures. Earlier ones are counted now, with the
 // given reason. It returns false if the batch is unknown or was already confirmed.
-func (l *State) DeliveryConfirmed(id uint64, reason string) bool {
+func (s *State) DeliveryConfirmed(id uint64, reason string) bool {
 	changed := false
-	for b := range l.parts(id) {
+	for b := range s.parts(id) {
 		if !b.received {
-			l.do(Op{Do: opReceived, Batch: b.id, Reason: reason})
+			s.do(Op{Do: opReceived, Batch: b.id, Reason: reason})
 			changed = true
 		}
 	}
@@ -241,15 +241,15 @@ func (l *State) DeliveryConfirmed(id uint64, reason string) bool {
 }
 
 // Withdraw settles an unread, waiting or in-flight message without a receipt handle.
-func (l *State) Withdraw(seq uint64, o Outcome) {
-	if m := l.tracked[seq]; m != nil && m.batch != nil {
+func (s *State) Withdraw(seq uint64, o Outcome) {
+	if m := s.tracked[seq]; m != nil && m.batch != nil {
 		m.batch.withdrawn |= 1 << slices.Index(m.batch.seqs, seq)
 	}
-	l.FinishAs(SeqRanges{{seq, seq}}, o)
+	s.FinishAs(SeqRanges{{seq, seq}}, o)
 }
 
 // Withdrawn reports whether Withdraw settled a message while it was in flight in batch id. That is not journaled.
-func (l *State) Withdrawn(id, seq uint64) bool {
-	b, bit := l.find(id, seq)
+func (s *State) Withdrawn(id, seq uint64) bool {
+	b, bit := s.find(id, seq)
 	return bit != 0 && b.withdrawn&bit != 0
 }

@@ -4,9 +4,9 @@ import "testing"
 
 func TestTheTimeoutOfALentBatchIsNoFailure(t *testing.T) {
 	const id = firstKnownBatch
-	l := newPerMessage(t)
-	l.Lend(id, 100, 200, l.Next(100, 2))
-	for source, ops := range map[string][]Op{"snapshot": l.Snapshot(), "journal": l.Unsaved()} {
+	s := newPerMessage(t)
+	s.Lend(id, 100, 200, s.Next(100, 2))
+	for source, ops := range map[string][]Op{"snapshot": s.Snapshot(), "journal": s.Unsaved()} {
 		state := New(true)
 		for _, o := range ops {
 			state.Apply(o)

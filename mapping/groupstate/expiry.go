@@ -6,30 +6,30 @@ import (
 )
 
 // Tick advances the clock. It ends the delays that are over, and requeues timed-out deliveries with the given failure reason.
-func (l *State) Tick(now int64, reason string) {
-	l.now = now
-	l.pruneEnded()
-	l.pruneTimers()
-	for len(l.timers) > 0 && l.timers[0].at <= now {
-		m := l.timers.pop()
-		l.endDelays(m.at)
-		if !m.batch {
+func (s *State) Tick(now int64, reason string) {
+	s.now = now
+	s.pruneEnded()
+	s.pruneTimers()
+	for len(s.timers) > 0 && s.timers[0].at <= now {
+		t := s.timers.pop()
+		s.endDelays(t.at)
+		if !t.batch {
 			continue
 		}
-		b := l.batches[m.batchID]
+		b := s.batches[t.batchID]
 		switch {
 		case b == nil:
 		case b.inFlight == 0 && now >= b.lastDeadline()+keepEnded:
-			delete(l.batches, b.id)
+			delete(s.batches, b.id)
 		case b.inFlight == 0:
-			l.timers.push(timer{b.lastDeadline() + keepEnded, b.id, true})
+			s.timers.push(timer{b.lastDeadline() + keepEnded, b.id, true})
 		default:
-			l.timeOut(b.id, now, reason)
-			l.timers.push(timer{b.nextTimer(), b.id, true})
+			s.timeOut(b.id, now, reason)
+			s.timers.push(timer{b.nextTimer(), b.id, true})
 		}
 	}
-	l.endDelays(now)
-	l.endGrace(l.grace.due(now))
+	s.endDelays(now)
+	s.endGrace(s.grace.due(now))
 }
 
 // A batch without messages in flight has ended, and is kept only for retried requests and to reject used receipt handles. The latest
@@ -40,22 +40,22 @@ const (
 )
 
 // recordIfEnded schedules batch b for later removal from memory (by pruneEnded) if none of its messages is in flight any more.
-func (l *State) recordIfEnded(b *batch) {
+func (s *State) recordIfEnded(b *batch) {
 	if b.inFlight == 0 && b.keepUntil == 0 {
-		l.dropAttempt(b)
-		b.keepUntil = max(l.now, b.delivered) + keepEnded
-		l.ended = append(l.ended, b)
+		s.dropAttempt(b)
+		b.keepUntil = max(s.now, b.delivered) + keepEnded
+		s.ended = append(s.ended, b)
 	}
 }
 
-func (l *State) pruneEnded() {
-	limit := max(maxEnded*l.Capacity()/MaxKnown, minEnded)
-	for len(l.ended) > limit || len(l.ended) > minEnded && l.ended[0].keepUntil <= l.now {
-		if b := l.ended[0]; l.batches[b.id] == b {
-			delete(l.batches, b.id)
+func (s *State) pruneEnded() {
+	limit := max(maxEnded*s.Capacity()/MaxKnown, minEnded)
+	for len(s.ended) > limit || len(s.ended) > minEnded && s.ended[0].keepUntil <= s.now {
+		if b := s.ended[0]; s.batches[b.id] == b {
+			delete(s.batches, b.id)
 		}
-		l.ended[0] = nil
-		l.ended = l.ended[1:]
+		s.ended[0] = nil
+		s.ended = s.ended[1:]
 	}
 }
 
@@ -63,28 +63,28 @@ func (l *State) pruneEnded() {
 const minTimersToPrune = 1000
 
 // pruneTimers leaves one timer for each batch whenever the heap has doubled. Obsolete ones could otherwise stay for twelve hours.
-func (l *State) pruneTimers() {
-	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
+func (s *State) pruneTimers() {
+	if len(s.timers) < 2*s.keptTimers+minTimersToPrune {
 		return
 	}
-	l.timers = slices.DeleteFunc(l.timers, func(m timer) bool { return m.batch })
-	for id, b := range l.batches {
-		l.timers = append(l.timers, timer{b.nextTimer(), id, true})
+	s.timers = slices.DeleteFunc(s.timers, func(t timer) bool { return t.batch })
+	for id, b := range s.batches {
+		s.timers = append(s.timers, timer{b.nextTimer(), id, true})
 	}
-	slices.SortFunc(l.timers, timer.compare) // a sorted slice is a valid heap
-	l.keptTimers = len(l.timers)
+	slices.SortFunc(s.timers, timer.compare) // a sorted slice is a valid heap
+	s.keptTimers = len(s.timers)
 }
 
 // Wakes returns the next time at which Tick must be called, in Unix milliseconds, or 0 if nothing is scheduled.
-func (l *State) Wakes() (at int64) {
-	if len(l.timers) > 0 {
-		at = l.timers[0].at
+func (s *State) Wakes() (at int64) {
+	if len(s.timers) > 0 {
+		at = s.timers[0].at
 	}
-	if l.has(delayed) && (at == 0 || l.lists[delayed][0].rank < at) {
-		at = l.lists[delayed][0].rank
+	if s.has(delayed) && (at == 0 || s.lists[delayed][0].rank < at) {
+		at = s.lists[delayed][0].rank
 	}
-	if l.InGrace() && (at == 0 || l.grace.timers[0].at < at) {
-		at = l.grace.timers[0].at
+	if s.InGrace() && (at == 0 || s.grace.timers[0].at < at) {
+		at = s.grace.timers[0].at
 	}
 	return at
 }
@@ -131,11 +131,11 @@ func (b *batch) lastDeadline() int64 {
 
 // failedOnTimeout returns the part of the mask over whose timeouts count as failures. In a FIFO group without SQS semantics that is only
 // the first message of each key, because the client never got to the others. seen collects the keys across the parts of a lease.
-func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
+func (s *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if b.lent {
 		return 0
 	}
-	if !l.ordered || l.perMessage {
+	if !s.ordered || s.perMessage {
 		return over
 	}
 	for i, seq := range b.seqs {
@@ -143,7 +143,7 @@ func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uin
 		if b.inFlight&bit == 0 {
 			continue
 		}
-		if key := l.tracked[seq].key; seen[key] {
+		if key := s.tracked[seq].key; seen[key] {
 			over &^= bit
 		} else {
 			seen[key] = true
@@ -153,16 +153,16 @@ func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uin
 }
 
 // FirstDying returns up to limit messages that have exhausted their attempts. The caller dead-letters them, and calls DeadLettered.
-func (l *State) FirstDying(limit int) (all []Dying) {
-	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
-		l.exhausted = l.exhausted[1:]
+func (s *State) FirstDying(limit int) (all []Dying) {
+	for len(s.exhausted) > 0 && !s.IsDying(s.exhausted[0]) {
+		s.exhausted = s.exhausted[1:]
 	}
-	for _, seq := range l.exhausted {
+	for _, seq := range s.exhausted {
 		if len(all) == limit {
 			break
 		}
 		// A message is listed each time it becomes available, for example when it is read after a replay.
-		if m := l.tracked[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
+		if m := s.tracked[seq]; s.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
 			all = append(all, Dying{m.seq, m.failures, m.reason})
 		}
 	}
@@ -170,12 +170,12 @@ func (l *State) FirstDying(limit int) (all []Dying) {
 }
 
 // KeyOf returns the hash of a tracked message's group key, or 0 if it has none.
-func (l *State) KeyOf(seq uint64) uint64 { return l.tracked[seq].key }
+func (s *State) KeyOf(seq uint64) uint64 { return s.tracked[seq].key }
 
 // IsDying reports whether a message has exhausted its attempts and awaits dead-lettering.
-func (l *State) IsDying(seq uint64) bool {
-	m := l.tracked[seq]
-	return m != nil && m.batch == nil && l.isExhausted(m) && !l.grace.has(seq)
+func (s *State) IsDying(seq uint64) bool {
+	m := s.tracked[seq]
+	return m != nil && m.batch == nil && s.isExhausted(m) && !s.grace.has(seq)
 }
 
 // Dying is a message that has exhausted its attempts and awaits dead-lettering.
@@ -186,30 +186,30 @@ type Dying struct {
 }
 
 // DeadLettered records that message seq has been stored as a dead letter, so the consumer group has finished with it.
-func (l *State) DeadLettered(seq uint64) { l.finishWaiting(seq, DeadLettered) }
+func (s *State) DeadLettered(seq uint64) { s.finishWaiting(seq, DeadLettered) }
 
 // GiveUpOnly is a limit for SetLimit that no message reaches, so that only GiveUp dead-letters a message.
 const GiveUpOnly = 1 << 30
 
 // GiveUp fails a delivery, and exhausts the message's attempts. The limit must be GiveUpOnly.
-func (l *State) GiveUp(id, seq uint64, reason string) {
-	if l.Fate(id, seq) != Held {
+func (s *State) GiveUp(id, seq uint64, reason string) {
+	if s.Fate(id, seq) != Held {
 		return
 	}
-	l.Fail(id, seq, 0, reason)
-	if m := l.tracked[seq]; m != nil { // m is nil if the message was purged
+	s.Fail(id, seq, 0, reason)
+	if m := s.tracked[seq]; m != nil { // m is nil if the message was purged
 		o := m.state()
 		o.Exempt = -GiveUpOnly
-		l.do(o)
+		s.do(o)
 	}
 }
 
 // Purged records that the stream has no messages up to last. They count as expired unless ExpectPurge has announced them. Those in flight
 // unblock their FIFO keys and are never redelivered, but their receipt handles stay valid.
-func (l *State) Purged(last uint64) {
-	l.ReadTo(last)
-	gone := l.backlogs.upTo(last)
-	for seq, m := range l.tracked {
+func (s *State) Purged(last uint64) {
+	s.ReadTo(last)
+	gone := s.backlogs.upTo(last)
+	for seq, m := range s.tracked {
 		if seq <= last && m.batch == nil {
 			gone = append(gone, Run{seq, seq})
 		}
@@ -219,45 +219,45 @@ func (l *State) Purged(last uint64) {
 	for _, r := range gone {
 		all.Add(r[0], r[1])
 	}
-	l.FinishAs(all, Expired)
-	if last > max(l.floor, l.purged) {
-		l.do(Op{Do: opFinish, Purged: last, outcome: Expired})
+	s.FinishAs(all, Expired)
+	if last > max(s.floor, s.purged) {
+		s.do(Op{Do: opFinish, Purged: last, outcome: Expired})
 	}
 }
 
-func (l *State) applyPurged(last uint64) {
-	l.purged = last
-	for seq, m := range l.tracked {
+func (s *State) applyPurged(last uint64) {
+	s.purged = last
+	for seq, m := range s.tracked {
 		if seq <= last && m.batch != nil {
-			l.leaveKey(m)
+			s.leaveKey(m)
 		}
 	}
 }
 
 // RecordStored records when the stream stored a message, and reports whether the message is tracked and not in flight.
-func (l *State) RecordStored(seq uint64, at int64) (waits bool) {
-	m := l.tracked[seq]
+func (s *State) RecordStored(seq uint64, at int64) (waits bool) {
+	m := s.tracked[seq]
 	if m == nil {
 		return false
 	}
-	if m.stored = at; l.delay > 0 {
-		l.applyDelay(m)
+	if m.stored = at; s.delay > 0 {
+		s.applyDelay(m)
 	}
 	return m.batch == nil
 }
 
 // Oldest returns the first read message that is neither settled nor purged, or 0, and when it was stored, or 0 if unknown.
-func (l *State) Oldest() (seq uint64, stored int64) {
-	seq = l.nextUnsettled(l.purged)
-	if m := l.tracked[seq]; m != nil && seq <= l.read {
+func (s *State) Oldest() (seq uint64, stored int64) {
+	seq = s.nextUnsettled(s.purged)
+	if m := s.tracked[seq]; m != nil && seq <= s.read {
 		return seq, m.stored
 	}
 	return 0, 0
 }
 
 // LastStoredBefore returns the highest tracked sequence that is known to have been stored before the time, or 0.
-func (l *State) LastStoredBefore(at int64) (last uint64) {
-	for seq, m := range l.tracked {
+func (s *State) LastStoredBefore(at int64) (last uint64) {
+	for seq, m := range s.tracked {
 		if m.stored != 0 && m.stored < at {
 			last = max(last, seq)
 		}
@@ -266,26 +266,26 @@ func (l *State) LastStoredBefore(at int64) (last uint64) {
 }
 
 // SetDelay sets the time between storing a message and its first delivery, also for messages that are already waiting.
-func (l *State) SetDelay(delay int64) {
-	if l.delay == delay {
+func (s *State) SetDelay(delay int64) {
+	if s.delay == delay {
 		return
 	}
-	l.delay = delay
-	for _, m := range l.tracked {
-		l.applyDelay(m)
+	s.delay = delay
+	for _, m := range s.tracked {
+		s.applyDelay(m)
 	}
 }
 
 // ExemptFromDelay makes SetDelay ignore a tracked message. Call it before RecordStored.
-func (l *State) ExemptFromDelay(seq uint64) {
-	if m := l.tracked[seq]; m != nil {
+func (s *State) ExemptFromDelay(seq uint64) {
+	if m := s.tracked[seq]; m != nil {
 		m.undelayed = true
 	}
 }
 
-func (l *State) applyDelay(m *message) {
-	if m.due = 0; l.delay > 0 && m.stored != 0 && !m.undelayed {
-		m.due = m.stored + l.delay
+func (s *State) applyDelay(m *message) {
+	if m.due = 0; s.delay > 0 && m.stored != 0 && !m.undelayed {
+		m.due = m.stored + s.delay
 	}
-	l.reschedule(m)
+	s.reschedule(m)
 }

@@ -45,50 +45,50 @@ func (g *gracePeriods) due(now int64) (seqs []uint64) {
 }
 
 // startGrace requeues those timed-out messages of o that have had their last attempt, and returns the operation for the others.
-func (l *State) startGrace(b *batch, o Op, now int64) Op {
-	if !l.perMessage || l.ordered || l.limit == 0 {
+func (s *State) startGrace(b *batch, o Op, now int64) Op {
+	if !s.perMessage || s.ordered || s.limit == 0 {
 		return o
 	}
 	var last uint16
 	var length int64
 	for i, seq := range b.seqs {
-		if m := l.tracked[seq]; o.Charged&(1<<i) != 0 && m.failures+1-m.exempt >= l.limit {
+		if m := s.tracked[seq]; o.Charged&(1<<i) != 0 && m.failures+1-m.exempt >= s.limit {
 			last, length = last|1<<i, max(length, b.deadline(i)-b.delivered)
 		}
 	}
 	if last != 0 {
 		spared := o.only(last)
 		spared.Grace = now + min(max(length, minGrace), maxGrace)
-		l.do(spared)
+		s.do(spared)
 	}
 	return o.only(^last)
 }
 
-func (l *State) InGrace() bool { return len(l.grace.until) > 0 }
+func (s *State) InGrace() bool { return len(s.grace.until) > 0 }
 
 // EndGrace ends the grace period of the messages that a poll could receive at now, if they had attempts left.
-func (l *State) EndGrace(now int64) {
+func (s *State) EndGrace(now int64) {
 	var visible []uint64
-	for seq := range l.grace.until {
-		if l.tracked[seq].notBefore <= now {
+	for seq := range s.grace.until {
+		if s.tracked[seq].notBefore <= now {
 			visible = append(visible, seq)
 		}
 	}
-	l.endGrace(visible)
+	s.endGrace(visible)
 }
 
-func (l *State) endGrace(seqs []uint64) {
+func (s *State) endGrace(seqs []uint64) {
 	slices.Sort(seqs)
 	for part := range slices.Chunk(seqs, maxMerged) {
-		l.do(Op{Do: opFinish, GraceEnded: RangesOf(part)})
+		s.do(Op{Do: opFinish, GraceEnded: RangesOf(part)})
 	}
 }
 
-func (l *State) applyGraceEnded(ended []Run) {
+func (s *State) applyGraceEnded(ended []Run) {
 	for _, r := range ended {
-		for _, seq := range l.trackedIn(r) {
-			if l.grace.set(seq, 0); l.Waits(seq) {
-				l.checkFailures(l.tracked[seq])
+		for _, seq := range s.trackedIn(r) {
+			if s.grace.set(seq, 0); s.Waits(seq) {
+				s.checkFailures(s.tracked[seq])
 			}
 		}
 	}

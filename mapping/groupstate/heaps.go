@@ -67,10 +67,10 @@ type timer struct {
 
 type timerHeap []timer
 
-func (m timer) compare(o timer) int { return cmp.Compare(m.at, o.at) }
+func (t timer) compare(o timer) int { return cmp.Compare(t.at, o.at) }
 
-func (h *timerHeap) push(m timer) {
-	*h = append(*h, m)
+func (h *timerHeap) push(t timer) {
+	*h = append(*h, t)
 	for a, i := *h, len(*h)-1; a[i].at < a[(i-1)/2].at; i = (i - 1) / 2 { // the root is its own parent
 		a[i], a[(i-1)/2] = a[(i-1)/2], a[i]
 	}

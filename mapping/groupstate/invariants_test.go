@@ -41,119 +41,119 @@ func TestSchedulerInvariants(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(240) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			s := &simulation{T: t, rng: rand.New(rand.NewPCG(seed, 4)), ordered: seed&1 != 0, each: seed&2 != 0}
-			s.run()
+			sim := &simulation{T: t, rng: rand.New(rand.NewPCG(seed, 4)), ordered: seed&1 != 0, each: seed&2 != 0}
+			sim.run()
 		})
 	}
 }
 
-func (s *simulation) run() {
-	for i := range s.lines {
-		s.lines[i] = New(s.ordered)
-		s.lines[i].Begin(0, 1)
+func (sim *simulation) run() {
+	for i := range sim.lines {
+		sim.lines[i] = New(sim.ordered)
+		sim.lines[i].Begin(0, 1)
 	}
-	s.takeOver()
-	keys, consumers, size := 1+s.rng.Uint64N(12), 1+s.rng.IntN(3), 1+s.rng.IntN(10)
+	sim.takeOver()
+	keys, consumers, size := 1+sim.rng.Uint64N(12), 1+sim.rng.IntN(3), 1+sim.rng.IntN(10)
 	step := func() {
-		s.now++
-		if s.poll(1 + s.rng.IntN(size)); len(s.held) >= consumers || len(s.held) > 0 && s.rng.IntN(4) == 0 {
-			s.answer(s.rng.IntN(len(s.held)))
+		sim.now++
+		if sim.poll(1 + sim.rng.IntN(size)); len(sim.held) >= consumers || len(sim.held) > 0 && sim.rng.IntN(4) == 0 {
+			sim.answer(sim.rng.IntN(len(sim.held)))
 		}
 	}
 	for range 100 {
-		switch n := s.rng.IntN(100); {
+		switch n := sim.rng.IntN(100); {
 		case n < 45:
-			s.send(0, s.rng.Uint64N(keys), s.rng.IntN(6) == 0)
+			sim.send(0, sim.rng.Uint64N(keys), sim.rng.IntN(6) == 0)
 		case n < 53:
-			s.send(1, s.rng.Uint64N(keys), s.rng.IntN(3) == 0)
+			sim.send(1, sim.rng.Uint64N(keys), sim.rng.IntN(3) == 0)
 		case n < 55:
-			s.takeOver()
+			sim.takeOver()
 		case n < 57:
-			s.purge(s.rng.IntN(2))
+			sim.purge(sim.rng.IntN(2))
 		default:
 			step()
 		}
 	}
 	// Every good message settles although new keys and poison messages keep arriving.
-	for _, m := range slices.Clone(s.unsettled) {
-		if m.poison || slices.ContainsFunc(s.unsettled, func(o *simMessage) bool { return o.poison && s.precedes(o, m) }) {
+	for _, m := range slices.Clone(sim.unsettled) {
+		if m.poison || slices.ContainsFunc(sim.unsettled, func(o *simMessage) bool { return o.poison && sim.precedes(o, m) }) {
 			continue
 		}
 		for polls := 0; !m.gone; polls++ {
 			if polls == 1000 {
-				s.Fatalf("%+v starves", *m)
+				sim.Fatalf("%+v starves", *m)
 			}
-			for n := len(s.units()[fresh]); n < size; n++ {
-				s.send(0, 100+uint64(len(s.sent[0])), s.rng.IntN(20) == 0)
+			for n := len(sim.units()[fresh]); n < size; n++ {
+				sim.send(0, 100+uint64(len(sim.sent[0])), sim.rng.IntN(20) == 0)
 			}
 			step()
 		}
 	}
 }
 
-func (s *simulation) send(line int, key uint64, poison bool) {
-	m := &simMessage{line: line, seq: uint64(len(s.sent[line]) + 1), key: key, poison: poison}
-	s.sent[line], s.unsettled = append(s.sent[line], m), append(s.unsettled, m)
-	s.lines[line].Read(m.seq, key, true, 0)
+func (sim *simulation) send(line int, key uint64, poison bool) {
+	m := &simMessage{line: line, seq: uint64(len(sim.sent[line]) + 1), key: key, poison: poison}
+	sim.sent[line], sim.unsettled = append(sim.sent[line], m), append(sim.unsettled, m)
+	sim.lines[line].Read(m.seq, key, true, 0)
 }
 
-func (s *simulation) remove(m *simMessage) {
+func (sim *simulation) remove(m *simMessage) {
 	m.gone = true
-	s.unsettled = slices.DeleteFunc(s.unsettled, func(o *simMessage) bool { return o == m })
+	sim.unsettled = slices.DeleteFunc(sim.unsettled, func(o *simMessage) bool { return o == m })
 }
 
-func (s *simulation) purge(line int) {
-	last := s.rng.IntN(len(s.sent[line]) + 1)
-	s.lines[line].Purged(uint64(last))
-	for _, m := range s.sent[line][:last] {
-		s.remove(m)
+func (sim *simulation) purge(line int) {
+	last := sim.rng.IntN(len(sim.sent[line]) + 1)
+	sim.lines[line].Purged(uint64(last))
+	for _, m := range sim.sent[line][:last] {
+		sim.remove(m)
 	}
-	s.restartFairness()
+	sim.restartFairness()
 }
 
-func (s *simulation) restartFairness() {
-	s.passedOver, s.servedSince = [listCount]int{}, make(map[uint64][]uint64)
+func (sim *simulation) restartFairness() {
+	sim.passedOver, sim.servedSince = [listCount]int{}, make(map[uint64][]uint64)
 }
 
-func (s *simulation) takeOver() {
-	for i, old := range s.lines {
-		l := replay(s.T, s.ordered, old.Snapshot())
-		if s.lines[i] = l; s.each {
-			l.CountEach()
+func (sim *simulation) takeOver() {
+	for i, old := range sim.lines {
+		s := replay(sim.T, sim.ordered, old.Snapshot())
+		if sim.lines[i] = s; sim.each {
+			s.CountEach()
 		}
-		for _, m := range s.sent[i] {
-			l.Read(m.seq, m.key, true, 0)
+		for _, m := range sim.sent[i] {
+			s.Read(m.seq, m.key, true, 0)
 			m.returned = m.strikes > 0
 		}
 	}
-	Link(s.lines[0], s.lines[1])
-	s.restartFairness()
+	Link(sim.lines[0], sim.lines[1])
+	sim.restartFairness()
 }
 
 // precedes reports whether FIFO order puts a before b.
-func (s *simulation) precedes(a, b *simMessage) bool {
-	return s.ordered && a.key == b.key && (a.line > b.line || a.line == b.line && a.seq < b.seq)
+func (sim *simulation) precedes(a, b *simMessage) bool {
+	return sim.ordered && a.key == b.key && (a.line > b.line || a.line == b.line && a.seq < b.seq)
 }
 
 // deliverable reports whether a message may follow the given ones in a batch.
-func (s *simulation) deliverable(m *simMessage, after []*simMessage) bool {
-	if m.gone || m.inFlight || m.notBefore > s.now || slices.Contains(after, m) {
+func (sim *simulation) deliverable(m *simMessage, after []*simMessage) bool {
+	if m.gone || m.inFlight || m.notBefore > sim.now || slices.Contains(after, m) {
 		return false
 	}
-	return !s.ordered || !slices.ContainsFunc(s.unsettled, func(o *simMessage) bool {
-		return s.precedes(o, m) && !slices.Contains(after, o) || o.key == m.key && o.inFlight && (!s.each || o.line != m.line)
+	return !sim.ordered || !slices.ContainsFunc(sim.unsettled, func(o *simMessage) bool {
+		return sim.precedes(o, m) && !slices.Contains(after, o) || o.key == m.key && o.inFlight && (!sim.each || o.line != m.line)
 	})
 }
 
-func (s *simulation) units() (units [listCount][]*simMessage) {
-	for _, m := range s.unsettled {
+func (sim *simulation) units() (units [listCount][]*simMessage) {
+	for _, m := range sim.unsettled {
 		id := retry
 		switch {
-		case !s.deliverable(m, nil):
+		case !sim.deliverable(m, nil):
 			continue
 		case !m.returned && m.line == 0:
 			id = fresh
-		case m.strikes == 0 || m.strikes <= 3 && !s.each:
+		case m.strikes == 0 || m.strikes <= 3 && !sim.each:
 			id = prompt
 		}
 		units[id] = append(units[id], m)
@@ -161,57 +161,57 @@ func (s *simulation) units() (units [listCount][]*simMessage) {
 	return units
 }
 
-func (s *simulation) poll(limit int) {
-	units, b := s.units(), simBatch{id: firstKnownBatch + uint64(s.now)}
+func (sim *simulation) poll(limit int) {
+	units, b := sim.units(), simBatch{id: firstKnownBatch + uint64(sim.now)}
 	var seqs []uint64
-	for i, l := range s.lines {
-		next := l.Next(s.now, limit)
-		if again := l.Next(s.now, limit); !slices.Equal(next, again) || len(next) > limit || len(next) > 0 && len(seqs) > 0 {
-			s.Fatalf("line %d offers %v, then %v, for a batch of %d; the other line offers %v", i, next, again, limit, seqs)
+	for i, s := range sim.lines {
+		next := s.Next(sim.now, limit)
+		if again := s.Next(sim.now, limit); !slices.Equal(next, again) || len(next) > limit || len(next) > 0 && len(seqs) > 0 {
+			sim.Fatalf("line %d offers %v, then %v, for a batch of %d; the other line offers %v", i, next, again, limit, seqs)
 		}
 		for _, seq := range next {
-			m := s.sent[i][seq-1]
-			if !s.deliverable(m, b.messages) {
-				s.Fatalf("%+v is offered in %v", *m, next)
+			m := sim.sent[i][seq-1]
+			if !sim.deliverable(m, b.messages) {
+				sim.Fatalf("%+v is offered in %v", *m, next)
 			}
 			seqs, b.messages = append(seqs, seq), append(b.messages, m)
 		}
-		s.checkMemory(l)
+		sim.checkMemory(s)
 	}
-	s.checkFairness(units, b.messages)
+	sim.checkFairness(units, b.messages)
 	if len(seqs) == 0 {
 		if n := len(slices.Concat(units[:]...)); n > 0 {
-			s.Fatalf("the poll is empty although %d units are deliverable", n)
+			sim.Fatalf("the poll is empty although %d units are deliverable", n)
 		}
 		return
 	}
 	for _, m := range units[prompt] {
 		if first := b.messages[0]; !slices.Contains(units[prompt], first) || m.line > first.line || m.line == first.line && m.seq < first.seq {
-			s.Fatalf("%+v comes before %+v", *first, *m)
+			sim.Fatalf("%+v comes before %+v", *first, *m)
 		}
 	}
-	s.lines[b.messages[0].line].Lease(0, b.id, s.now, twelveHours, seqs)
+	sim.lines[b.messages[0].line].Lease(0, b.id, sim.now, twelveHours, seqs)
 	for _, m := range b.messages {
 		m.inFlight = true
 	}
-	s.held = append(s.held, b)
+	sim.held = append(sim.held, b)
 }
 
-func (s *simulation) checkFairness(units [listCount][]*simMessage, batch []*simMessage) {
+func (sim *simulation) checkFairness(units [listCount][]*simMessage, batch []*simMessage) {
 	took := func(id listID) bool {
 		return slices.ContainsFunc(batch, func(m *simMessage) bool { return slices.Contains(units[id], m) })
 	}
 	for _, id := range []listID{fresh, retry} {
 		if len(units[id]) == 0 || took(id) {
-			s.passedOver[id] = 0
+			sim.passedOver[id] = 0
 		} else if took(fresh) || took(retry) {
-			if s.passedOver[id]++; s.passedOver[id] > 1 {
-				s.Fatalf("list %d is passed over twice", id)
+			if sim.passedOver[id]++; sim.passedOver[id] > 1 {
+				sim.Fatalf("list %d is passed over twice", id)
 			}
 		}
 	}
 	for i, m := range batch {
-		if s.ordered || !slices.Contains(units[fresh], m) {
+		if sim.ordered || !slices.Contains(units[fresh], m) {
 			continue
 		}
 		waiting := make(map[uint64]bool)
@@ -221,43 +221,43 @@ func (s *simulation) checkFairness(units [listCount][]*simMessage, batch []*simM
 			}
 		}
 		for key := range waiting {
-			if slices.Contains(s.servedSince[key], m.key) {
-				s.Fatalf("key %d is served twice while key %d waits", m.key, key)
+			if slices.Contains(sim.servedSince[key], m.key) {
+				sim.Fatalf("key %d is served twice while key %d waits", m.key, key)
 			}
-			s.servedSince[key] = append(s.servedSince[key], m.key)
+			sim.servedSince[key] = append(sim.servedSince[key], m.key)
 		}
-		delete(s.servedSince, m.key)
+		delete(sim.servedSince, m.key)
 	}
 }
 
-func (s *simulation) checkMemory(l *State) {
-	entries := len(slices.Concat(l.lists[:]...))
-	for _, k := range l.ring.byKey {
+func (sim *simulation) checkMemory(s *State) {
+	entries := len(slices.Concat(s.lists[:]...))
+	for _, k := range s.ring.byKey {
 		entries += len(k.seqs)
 	}
-	if n := max(entries, l.ring.order.Len(), len(l.orderedKeys)); n > len(l.tracked) {
-		s.Fatalf("the scheduler has %d entries for %d messages", n, len(l.tracked))
+	if n := max(entries, s.ring.order.Len(), len(s.orderedKeys)); n > len(s.tracked) {
+		sim.Fatalf("the scheduler has %d entries for %d messages", n, len(s.tracked))
 	}
 }
 
 // answer simulates a client's response to a batch. A REST acknowledgement stops at the first failure, and an SQS FIFO
 // client at the first failure of each key.
-func (s *simulation) answer(i int) {
-	b := s.held[i]
-	s.held = slices.Delete(s.held, i, i+1)
-	cancelled, crashed := s.rng.IntN(15) == 0, s.rng.IntN(8) == 0
+func (sim *simulation) answer(i int) {
+	b := sim.held[i]
+	sim.held = slices.Delete(sim.held, i, i+1)
+	cancelled, crashed := sim.rng.IntN(15) == 0, sim.rng.IntN(8) == 0
 	var failed []uint64
 	for _, m := range b.messages {
-		l := s.lines[m.line]
+		s := sim.lines[m.line]
 		switch m.inFlight, m.returned = false, true; {
-		case cancelled || len(failed) > 0 && !s.each && !crashed:
-			l.Return(b.id, m.seq)
-		case m.poison || crashed || s.ordered && slices.Contains(failed, m.key):
-			m.strikes, m.notBefore, failed = m.strikes+1, s.now+max(s.rng.Int64N(20)-14, 0), append(failed, m.key)
-			l.Fail(b.id, m.seq, m.notBefore, "")
+		case cancelled || len(failed) > 0 && !sim.each && !crashed:
+			s.Return(b.id, m.seq)
+		case m.poison || crashed || sim.ordered && slices.Contains(failed, m.key):
+			m.strikes, m.notBefore, failed = m.strikes+1, sim.now+max(sim.rng.Int64N(20)-14, 0), append(failed, m.key)
+			s.Fail(b.id, m.seq, m.notBefore, "")
 		default:
-			l.Settle(b.id, m.seq)
-			s.remove(m)
+			s.Settle(b.id, m.seq)
+			sim.remove(m)
 		}
 	}
 }

@@ -17,10 +17,10 @@ const (
 func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
 
 // parts yields, in order, the remaining batches of the lease that batch id is part of.
-func (l *State) parts(id uint64) iter.Seq[*batch] {
+func (s *State) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
 		for offset := 1 - maxParts; offset < maxParts; offset++ {
-			if b := l.batches[partID(id, offset)]; b != nil && !yield(b) {
+			if b := s.batches[partID(id, offset)]; b != nil && !yield(b) {
 				return
 			}
 		}
@@ -28,16 +28,16 @@ func (l *State) parts(id uint64) iter.Seq[*batch] {
 }
 
 // firstOfKey returns the first in-flight message of lease id that has the key of message seq, or nil unless seq is in flight there.
-func (l *State) firstOfKey(id, seq uint64) *message {
-	own, bit := l.find(id, seq)
+func (s *State) firstOfKey(id, seq uint64) *message {
+	own, bit := s.find(id, seq)
 	if bit == 0 || own.inFlight&bit == 0 {
 		return nil
 	}
-	key := l.tracked[seq].key
-	for b := range l.parts(own.id) {
+	key := s.tracked[seq].key
+	for b := range s.parts(own.id) {
 		for i, other := range b.seqs {
-			if b.inFlight&(1<<i) != 0 && l.tracked[other].key == key {
-				return l.tracked[other]
+			if b.inFlight&(1<<i) != 0 && s.tracked[other].key == key {
+				return s.tracked[other]
 			}
 		}
 	}
@@ -45,16 +45,16 @@ func (l *State) firstOfKey(id, seq uint64) *message {
 }
 
 // timeOut requeues the timed-out messages of a lease, with the given failure reason.
-func (l *State) timeOut(id uint64, now int64, reason string) {
+func (s *State) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
-	for b := range l.parts(id) {
+	for b := range s.parts(id) {
 		over := b.timedOut(now)
-		o := Op{Do: opRequeue, Batch: b.id, Indexes: over, Charged: l.failedOnTimeout(b, over, seenKeys), Reason: reason}
+		o := Op{Do: opRequeue, Batch: b.id, Indexes: over, Charged: s.failedOnTimeout(b, over, seenKeys), Reason: reason}
 		if !b.received {
 			o.Late, o.Charged = o.Charged, 0
 		}
-		if o = l.backOff(b, l.startGrace(b, o, now), now); o.Indexes != 0 {
-			l.do(o)
+		if o = s.backOff(b, s.startGrace(b, o, now), now); o.Indexes != 0 {
+			s.do(o)
 		}
 	}
 }

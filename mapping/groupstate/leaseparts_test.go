@@ -9,10 +9,10 @@ func TestLeaseInParts(t *testing.T) {
 		end      func(*State)
 		failures int // expected failure count of the first unsettled message
 	}{
-		"timeout":            {func(l *State) { l.DeliveryConfirmed(id, "late"); l.Tick(until, "late") }, 1},
-		"late confirmation":  {func(l *State) { l.Tick(until, "late"); l.DeliveryConfirmed(id, "late") }, 1},
-		"cancellation":       {func(l *State) { l.ReturnBatch(id) }, 0},
-		"return by the last": {func(l *State) { l.ReturnAll(id, size) }, 0},
+		"timeout":            {func(s *State) { s.DeliveryConfirmed(id, "late"); s.Tick(until, "late") }, 1},
+		"late confirmation":  {func(s *State) { s.Tick(until, "late"); s.DeliveryConfirmed(id, "late") }, 1},
+		"cancellation":       {func(s *State) { s.ReturnBatch(id) }, 0},
+		"return by the last": {func(s *State) { s.ReturnAll(id, size) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			original, replayed := New(true), New(true)
@@ -33,18 +33,18 @@ func TestLeaseInParts(t *testing.T) {
 			for seq := replayed.ReadFrom(); seq <= size; seq++ {
 				replayed.Read(seq, 7, true, 0)
 			}
-			for _, l := range []*State{original, replayed} {
+			for _, s := range []*State{original, replayed} {
 				for seq := uint64(1); seq <= size; seq++ {
-					if l.First(id, seq) != (seq == settled+1) || (l.Fate(id, seq) == Held) != (seq > settled) {
-						t.Fatalf("message %d: first %t, fate %v", seq, l.First(id, seq), l.Fate(id, seq))
+					if s.First(id, seq) != (seq == settled+1) || (s.Fate(id, seq) == Held) != (seq > settled) {
+						t.Fatalf("message %d: first %t, fate %v", seq, s.First(id, seq), s.Fate(id, seq))
 					}
 				}
-				c.end(l)
-				next, failures := l.Next(until, size), 0
+				c.end(s)
+				next, failures := s.Next(until, size), 0
 				for _, seq := range next {
-					failures += l.FailuresOf(seq)
+					failures += s.FailuresOf(seq)
 				}
-				if !l.Knows(id) || len(next) != size-settled || failures != c.failures || l.FailuresOf(settled+1) != c.failures {
+				if !s.Knows(id) || len(next) != size-settled || failures != c.failures || s.FailuresOf(settled+1) != c.failures {
 					t.Errorf("redelivers %v with %d failures, want %d", next, failures, c.failures)
 				}
 			}

@@ -24,12 +24,12 @@ type Handed struct {
 	DeliveryConfirmed bool // the client received the batch, so a timeout counts as a failed attempt
 }
 
-// Migrate initializes l from the state that an earlier version stored.
-func (l *State) Migrate(now int64, p EarlierState) {
-	l.Begin(p.Gen, p.Floor+1)
-	l.Choose(p.MessageTags)
+// Migrate initializes s from the state that an earlier version stored.
+func (s *State) Migrate(now int64, p EarlierState) {
+	s.Begin(p.Gen, p.Floor+1)
+	s.Choose(p.MessageTags)
 	if len(p.Done) > 0 {
-		l.do(Op{Do: opFinish, Ranges: p.Done})
+		s.do(Op{Do: opFinish, Ranges: p.Done})
 	}
 	next := uint64(1)
 	for _, h := range p.Out {
@@ -38,14 +38,14 @@ func (l *State) Migrate(now int64, p EarlierState) {
 			if id == 0 {
 				id, next = next, next+1
 			}
-			l.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Indexes: fullMask(len(seqs)), DeliveryConfirmed: h.DeliveryConfirmed})
+			s.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Indexes: fullMask(len(seqs)), DeliveryConfirmed: h.DeliveryConfirmed})
 		}
 	}
 	for _, f := range p.Failed {
-		l.do(f)
+		s.do(f)
 	}
 	if p.Pause != (Pause{}) {
-		l.do(Op{Do: opPause, Pause: &p.Pause})
+		s.do(Op{Do: opPause, Pause: &p.Pause})
 	}
 }
 

@@ -73,36 +73,36 @@ func (o Op) Known() bool {
 	return slices.Contains([]string{opSeek, opSetTags, opPause, opFinish, opLease, opSettle, opRequeue, opExtend, opReceived, opBatchState, opMessageState}, o.Do)
 }
 
-func (l *State) do(o Op) {
-	l.Apply(o)
+func (s *State) do(o Op) {
+	s.Apply(o)
 	o.outcome = Unknown
-	if last := len(l.ops) - 1; o.Do == opSettle && last >= 0 && l.ops[last].Do == opSettle && l.ops[last].Batch == o.Batch {
-		l.ops[last].Indexes |= o.Indexes
+	if last := len(s.ops) - 1; o.Do == opSettle && last >= 0 && s.ops[last].Do == opSettle && s.ops[last].Batch == o.Batch {
+		s.ops[last].Indexes |= o.Indexes
 		return
 	}
-	l.ops = append(l.ops, o)
+	s.ops = append(s.ops, o)
 }
 
 // Unsaved returns the state changes made since the previous call, in order. The caller must persist them.
-func (l *State) Unsaved() []Op {
-	ops := l.withoutSettled(l.ops)
-	l.ops = nil
-	if len(l.skipped) > 0 {
-		ops = append(ops, Op{Do: opFinish, Ranges: l.skipped})
-		l.skipped = nil
+func (s *State) Unsaved() []Op {
+	ops := s.withoutSettled(s.ops)
+	s.ops = nil
+	if len(s.skipped) > 0 {
+		ops = append(ops, Op{Do: opFinish, Ranges: s.skipped})
+		s.skipped = nil
 	}
-	if l.pacedUnsaved {
-		ops, l.pacedUnsaved = append(ops, Op{Do: opFinish, Paced: l.paced}), false
+	if s.pacedUnsaved {
+		ops, s.pacedUnsaved = append(ops, Op{Do: opFinish, Paced: s.paced}), false
 	}
-	l.ledger.appendTo(ops)
+	s.ledger.appendTo(ops)
 	return ops
 }
 
-// withoutSettled moves the batches that were both leased and wholly settled since the last save from ops to l.skipped.
-func (l *State) withoutSettled(ops []Op) []Op {
+// withoutSettled moves the batches that were both leased and wholly settled since the last save from ops to s.skipped.
+func (s *State) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
-		if o.Do == opSettle && l.batches[o.Batch] == nil {
+		if o.Do == opSettle && s.batches[o.Batch] == nil {
 			settled[o.Batch] = true
 		}
 	}
@@ -112,10 +112,10 @@ func (l *State) withoutSettled(ops []Op) []Op {
 	whole := make(map[uint64]bool)
 	return slices.DeleteFunc(ops, func(o Op) bool {
 		// A missing batch does not prove that its messages are settled: a seek or its expiry also drops it.
-		if o.Do == opLease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
+		if o.Do == opLease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !s.Done(seq) }) {
 			whole[o.Batch] = true
 			for _, seq := range o.Seqs {
-				l.skipped.Add(seq, seq)
+				s.skipped.Add(seq, seq)
 			}
 		}
 		return whole[o.Batch] && o.Batch != 0
@@ -123,114 +123,114 @@ func (l *State) withoutSettled(ops []Op) []Op {
 }
 
 // Apply applies operation o to the group's state. It does not add o to the changes that Unsaved returns for storage.
-func (l *State) Apply(o Op) {
+func (s *State) Apply(o Op) {
 	switch o.Do {
 	case opSeek:
-		if o.Gen != l.gen {
-			l.ledger = l.ledger.afterSeek(o.Floor)
+		if o.Gen != s.gen {
+			s.ledger = s.ledger.afterSeek(o.Floor)
 		}
-		*l = State{
-			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, started: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
-			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
-			backoff: l.backoff, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
+		*s = State{
+			ordered: s.ordered, perMessage: s.perMessage, limit: s.limit, started: true, tagFilter: s.tagFilter, pause: s.pause, thresholds: s.thresholds, ops: s.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
+			delay: s.delay, unlimited: s.unlimited, now: s.now, ticket: s.ticket, retryOwed: s.retryOwed, peer: s.peer, redriven: s.redriven, ledger: s.ledger,
+			backoff: s.backoff, paced: s.paced, pacedUnsaved: s.pacedUnsaved,
 		}
-		l.resetMaps()
-		if l.peer != nil {
-			l.peer.rescheduleKeys()
+		s.resetMaps()
+		if s.peer != nil {
+			s.peer.rescheduleKeys()
 		}
 	case opSetTags:
-		l.tagFilter = *o.MessageTags
+		s.tagFilter = *o.MessageTags
 	case opPause:
-		l.pause = *o.Pause
-		l.timers.push(timer{l.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
+		s.pause = *o.Pause
+		s.timers.push(timer{s.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
 	case opFinish:
-		l.paced = max(l.paced, o.Paced)
+		s.paced = max(s.paced, o.Paced)
 		for _, r := range o.Ranges {
-			l.applyFinish(r, o.outcome)
+			s.applyFinish(r, o.outcome)
 		}
-		if o.Purged > l.purged {
-			l.countThrough(o.Purged, nil, o.outcome)
-			l.applyPurged(o.Purged)
+		if o.Purged > s.purged {
+			s.countThrough(o.Purged, nil, o.outcome)
+			s.applyPurged(o.Purged)
 		}
 		if o.Unlimited != nil {
-			l.applyUnlimited(*o.Unlimited)
+			s.applyUnlimited(*o.Unlimited)
 		}
-		l.applyGraceEnded(o.GraceEnded)
+		s.applyGraceEnded(o.GraceEnded)
 	case opLease:
-		l.applyLease(o, fullMask(len(o.Seqs)))
+		s.applyLease(o, fullMask(len(o.Seqs)))
 	case opBatchState:
-		b := l.applyLease(o, o.Indexes)
+		b := s.applyLease(o, o.Indexes)
 		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Reported, o.Late, o.DeliveryConfirmed, o.Reason
 		for _, longer := range o.Longer {
 			b.extend(1<<longer.Index, longer.Until)
 		}
-		l.recordIfEnded(b)
+		s.recordIfEnded(b)
 	case opMessageState:
 		for i, seq := range o.Seqs {
-			m := l.track(seq, keyAt(o, i))
+			m := s.track(seq, keyAt(o, i))
 			m.failures, m.firstDelivered, m.notBefore = o.Count, o.At, o.From
-			l.setReason(m, o.Reason)
-			l.grace.set(seq, o.Grace)
+			s.setReason(m, o.Reason)
+			s.grace.set(seq, o.Grace)
 			m.exempt, m.strikes = o.Exempt, max(m.strikes, uint8(min(o.Count, promptStrikes+1)))
-			l.recordRequeue(m, false)
+			s.recordRequeue(m, false)
 			if m.batch == nil {
-				l.makeAvailable(m)
+				s.makeAvailable(m)
 			}
 		}
 	default:
-		if b := l.batches[o.Batch]; b != nil {
-			l.applyTo(b, o)
+		if b := s.batches[o.Batch]; b != nil {
+			s.applyTo(b, o)
 		}
 	}
-	l.ledger.apply(o)
+	s.ledger.apply(o)
 }
 
 // applyFinish settles a range of messages, including those in flight.
-func (l *State) applyFinish(r Run, o Outcome) {
-	if r[0] == r[1] || len(l.tracked) > 0 {
-		for _, seq := range l.trackedIn(r) {
-			b := l.tracked[seq].batch
-			if l.untrack(seq); b != nil {
-				l.recordIfEnded(b)
+func (s *State) applyFinish(r Run, o Outcome) {
+	if r[0] == r[1] || len(s.tracked) > 0 {
+		for _, seq := range s.trackedIn(r) {
+			b := s.tracked[seq].batch
+			if s.untrack(seq); b != nil {
+				s.recordIfEnded(b)
 			}
 		}
 	}
-	l.backlogs.remove(r)
-	l.finish(r[0], r[1], o)
+	s.backlogs.remove(r)
+	s.finish(r[0], r[1], o)
 }
 
-func (l *State) trackedIn(r Run) []uint64 {
-	if r[1]-r[0] < uint64(len(l.tracked)) {
+func (s *State) trackedIn(r Run) []uint64 {
+	if r[1]-r[0] < uint64(len(s.tracked)) {
 		var some []uint64
 		for seq := r[0]; seq <= r[1]; seq++ {
-			if l.tracked[seq] != nil {
+			if s.tracked[seq] != nil {
 				some = append(some, seq)
 			}
 		}
 		return some
 	}
-	some := slices.DeleteFunc(slices.Collect(maps.Keys(l.tracked)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
+	some := slices.DeleteFunc(slices.Collect(maps.Keys(s.tracked)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
 	slices.Sort(some)
 	return some
 }
 
-func (l *State) untrack(seq uint64) {
-	m := l.tracked[seq]
+func (s *State) untrack(seq uint64) {
+	m := s.tracked[seq]
 	if m == nil {
 		return
 	}
-	delete(l.tracked, seq)
-	l.grace.set(seq, 0)
-	l.window.reasons -= len(m.reason)
-	if i, waits := slices.BinarySearch(l.ahead, seq); waits {
-		l.ahead = slices.Delete(l.ahead, i, i+1)
+	delete(s.tracked, seq)
+	s.grace.set(seq, 0)
+	s.window.reasons -= len(m.reason)
+	if i, waits := slices.BinarySearch(s.ahead, seq); waits {
+		s.ahead = slices.Delete(s.ahead, i, i+1)
 	}
 	if b := m.batch; b != nil {
 		b.inFlight &^= 1 << slices.Index(b.seqs, seq)
-		l.inFlight--
+		s.inFlight--
 	}
-	l.unlist(m)
-	l.leaveKey(m)
+	s.unlist(m)
+	s.leaveKey(m)
 }
 
 func keyAt(o Op, i int) uint64 {
@@ -240,39 +240,39 @@ func keyAt(o Op, i int) uint64 {
 	return o.Keys[i]
 }
 
-func (l *State) applyLease(o Op, out uint16) *batch {
-	l.started = true // a consume request that was already waiting can receive messages before Begin is called
+func (s *State) applyLease(o Op, out uint16) *batch {
+	s.started = true // a consume request that was already waiting can receive messages before Begin is called
 	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.DeliveryConfirmed, attempt: o.Attempt, repeated: o.Repeated, lent: o.Lent}
 	for i, seq := range o.Seqs {
 		if out&(1<<i) == 0 {
 			continue
 		}
-		m := l.track(seq, keyAt(o, i))
-		if l.unlist(m); l.ordered {
-			l.occupyKey(m)
+		m := s.track(seq, keyAt(o, i))
+		if s.unlist(m); s.ordered {
+			s.occupyKey(m)
 		}
 		m.batch = b
 		m.firstDelivered = cmp.Or(m.firstDelivered, o.At)
-		l.inFlight++
+		s.inFlight++
 	}
-	l.batches[b.id] = b
-	l.indexAttempt(b)
-	l.timers.push(timer{b.nextTimer(), b.id, true})
+	s.batches[b.id] = b
+	s.indexAttempt(b)
+	s.timers.push(timer{b.nextTimer(), b.id, true})
 	return b
 }
 
-func (l *State) applyTo(b *batch, o Op) {
+func (s *State) applyTo(b *batch, o Op) {
 	// Any acknowledgement, failure or extension proves that the client received the batch. Migrated batches are
 	// excluded, because they combine deliveries to several clients.
 	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Reported != 0) {
-		l.markReceived(b, b.lateReason)
+		s.markReceived(b, b.lateReason)
 	}
 	switch o.Do {
 	case opSettle:
 		for i, seq := range b.seqs {
 			if o.Indexes&(1<<i) != 0 && b.inFlight&(1<<i) != 0 {
-				l.untrack(seq)
-				l.finish(seq, seq, o.outcome)
+				s.untrack(seq)
+				s.finish(seq, seq, o.outcome)
 			}
 		}
 	case opRequeue:
@@ -285,24 +285,24 @@ func (l *State) applyTo(b *batch, o Op) {
 			if o.Indexes&b.inFlight&bit == 0 {
 				continue
 			}
-			if seq <= l.purged {
-				l.untrack(seq)
-				l.finish(seq, seq, Unknown) // the message was already counted when it was purged
+			if seq <= s.purged {
+				s.untrack(seq)
+				s.finish(seq, seq, Unknown) // the message was already counted when it was purged
 				continue
 			}
-			m := l.tracked[seq]
-			l.leaveKey(m)
-			l.recordRequeue(m, (o.Charged|o.Reported|o.Late)&bit != 0)
+			m := s.tracked[seq]
+			s.leaveKey(m)
+			s.recordRequeue(m, (o.Charged|o.Reported|o.Late)&bit != 0)
 			b.inFlight &^= bit
-			l.inFlight--
+			s.inFlight--
 			m.notBefore = max(m.notBefore, o.From)
-			l.grace.set(seq, o.Grace)
+			s.grace.set(seq, o.Grace)
 			if o.Charged&bit != 0 {
-				l.countFailure(m, o.Reason)
+				s.countFailure(m, o.Reason)
 			} else if m.failures == 0 {
 				m.firstDelivered = 0 // the message never reached a client
 			}
-			l.makeAvailable(m)
+			s.makeAvailable(m)
 		}
 	case opExtend:
 		if o.Repeated {
@@ -310,37 +310,37 @@ func (l *State) applyTo(b *batch, o Op) {
 		} else {
 			b.extend(o.Indexes, o.Until)
 		}
-		l.timers.push(timer{b.nextTimer(), b.id, true})
+		s.timers.push(timer{b.nextTimer(), b.id, true})
 	case opReceived:
-		l.markReceived(b, o.Reason)
+		s.markReceived(b, o.Reason)
 	}
 	if b.inFlight|b.requeued == 0 {
-		l.dropAttempt(b)
-		delete(l.batches, b.id) // all messages are acknowledged, so Done can respond to a repeated acknowledgement
+		s.dropAttempt(b)
+		delete(s.batches, b.id) // all messages are acknowledged, so Done can respond to a repeated acknowledgement
 	} else {
-		l.recordIfEnded(b)
+		s.recordIfEnded(b)
 	}
 }
 
 // markReceived records that the client received a batch, and counts its earlier timeouts as failures.
-func (l *State) markReceived(b *batch, reason string) {
+func (s *State) markReceived(b *batch, reason string) {
 	b.received = true
 	for i, seq := range b.seqs {
-		if m := l.tracked[seq]; b.late&(1<<i) != 0 && m != nil {
-			l.countFailure(m, reason)
+		if m := s.tracked[seq]; b.late&(1<<i) != 0 && m != nil {
+			s.countFailure(m, reason)
 			if m.batch == nil {
-				l.reschedule(m)
-				l.checkFailures(m)
+				s.reschedule(m)
+				s.checkFailures(m)
 			}
 		}
 	}
 	b.late = 0
 }
 
-func (l *State) countFailure(m *message, reason string) {
+func (s *State) countFailure(m *message, reason string) {
 	m.failures++
-	l.setReason(m, reason)
-	l.lastFailure = Failure{l.now, reason}
+	s.setReason(m, reason)
+	s.lastFailure = Failure{s.now, reason}
 }
 
 func (b *batch) extend(places uint16, until int64) {
@@ -355,47 +355,47 @@ func (b *batch) extend(places uint16, until int64) {
 }
 
 // Snapshot returns operations that rebuild the current state.
-func (l *State) Snapshot() []Op {
-	ops := []Op{{Do: opSetTags, MessageTags: new(l.tagFilter)}}
-	if l.started {
-		ops = append(ops, Op{Do: opSeek, Gen: l.gen, Floor: l.floor})
+func (s *State) Snapshot() []Op {
+	ops := []Op{{Do: opSetTags, MessageTags: new(s.tagFilter)}}
+	if s.started {
+		ops = append(ops, Op{Do: opSeek, Gen: s.gen, Floor: s.floor})
 	}
-	if l.pause != (Pause{}) {
-		ops = append(ops, Op{Do: opPause, Pause: new(l.pause)})
+	if s.pause != (Pause{}) {
+		ops = append(ops, Op{Do: opPause, Pause: new(s.pause)})
 	}
-	if len(l.settled) > 0 {
-		ops = append(ops, Op{Do: opFinish, Ranges: slices.Clone(l.settled)})
+	if len(s.settled) > 0 {
+		ops = append(ops, Op{Do: opFinish, Ranges: slices.Clone(s.settled)})
 	}
-	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
-		b := l.batches[id]
+	for _, id := range slices.Sorted(maps.Keys(s.batches)) {
+		b := s.batches[id]
 		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Reported: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
-		o.Keys, o.Attempt, o.Repeated = l.keysOf(b.seqs), b.attempt, b.repeated
+		o.Keys, o.Attempt, o.Repeated = s.keysOf(b.seqs), b.attempt, b.repeated
 		o.Lent = b.lent
 		for _, index := range slices.Sorted(maps.Keys(b.extended)) {
 			o.Longer = append(o.Longer, Longer{index, b.extended[index]})
 		}
 		ops = append(ops, o)
 	}
-	for _, seq := range slices.Sorted(maps.Keys(l.tracked)) {
-		m := l.tracked[seq]
+	for _, seq := range slices.Sorted(maps.Keys(s.tracked)) {
+		m := s.tracked[seq]
 		if m.failures == 0 && m.notBefore == 0 {
 			continue
 		}
 		state := m.state()
-		state.Grace = l.grace.until[seq]
+		state.Grace = s.grace.until[seq]
 		ops = appendState(ops, state)
 	}
-	if l.purged > l.floor {
-		ops = append(ops, Op{Do: opFinish, Purged: l.purged})
+	if s.purged > s.floor {
+		ops = append(ops, Op{Do: opFinish, Purged: s.purged})
 	}
-	if l.unlimited {
+	if s.unlimited {
 		ops = append(ops, Op{Do: opFinish, Unlimited: new(true)})
 	}
-	if l.paced > 0 {
-		ops = append(ops, Op{Do: opFinish, Paced: l.paced})
+	if s.paced > 0 {
+		ops = append(ops, Op{Do: opFinish, Paced: s.paced})
 	}
-	if l.ledger.open {
-		ops = append(ops, Op{Do: opFinish, Counters: new(l.ledger.Counters), Expected: slices.Clone(l.ledger.expected)})
+	if s.ledger.open {
+		ops = append(ops, Op{Do: opFinish, Counters: new(s.ledger.Counters), Expected: slices.Clone(s.ledger.expected)})
 	}
 	return ops
 }

@@ -6,17 +6,17 @@ import (
 )
 
 func TestASnapshotMergesEqualStates(t *testing.T) {
-	l := New(false)
+	s := New(false)
 	for i, state := range []Op{
 		{Count: 1, Reason: "a"}, {Count: 1, Reason: "a"}, {Count: 1, Reason: "b"}, {Count: 2, Reason: "b"}, {Count: 2, Reason: "b", From: 9},
 		{Count: 2, Reason: "b", From: 9, Keys: []uint64{7}}, {Count: 2, Reason: "b", From: 9, Keys: []uint64{8}},
 	} {
 		state.Do, state.Seqs = opMessageState, []uint64{uint64(i + 1)}
-		l.Apply(state)
+		s.Apply(state)
 	}
 	var merged [][]uint64
 	restored := New(false)
-	for _, o := range l.Snapshot() {
+	for _, o := range s.Snapshot() {
 		if restored.Apply(o); o.Do == opMessageState {
 			merged = append(merged, o.Seqs)
 		}
@@ -24,7 +24,7 @@ func TestASnapshotMergesEqualStates(t *testing.T) {
 	if want := [][]uint64{{1, 2}, {3}, {4}, {5}, {6, 7}}; !reflect.DeepEqual(merged, want) {
 		t.Errorf("the operations hold %v, want %v", merged, want)
 	}
-	for seq, m := range l.tracked {
+	for seq, m := range s.tracked {
 		if got := restored.tracked[seq].state(); !reflect.DeepEqual(got, m.state()) {
 			t.Errorf("message %d is restored as %+v, want %+v", seq, got, m.state())
 		}

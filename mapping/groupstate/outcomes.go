@@ -60,11 +60,11 @@ type Counters struct {
 }
 
 // SinceSeek returns the counts since the last seek, or else since the group's creation.
-func (t Counters) SinceSeek() (c Counts) {
-	for o := range c {
-		c[o] = t.Total[o] - t.AtSeek[o]
+func (c Counters) SinceSeek() (counts Counts) {
+	for o := range counts {
+		counts[o] = c.Total[o] - c.AtSeek[o]
 	}
-	return c
+	return counts
 }
 
 // maxExpected limits the ranges that State.Expect keeps. Messages in further ranges are counted only once they have been read.
@@ -79,122 +79,122 @@ type ledger struct {
 }
 
 // Observe makes the state call f for each range of messages that it counts.
-func (l *State) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
+func (s *State) Observe(f func(Run, Outcome)) { s.ledger.observer = f }
 
 // OpenCounters starts counting at sequence first, unless the counters exist. Messages that are already settled count as Unknown. Unless
 // sure is set, the group's real first sequence may be higher. spare sets Counters.Spared.
-func (l *State) OpenCounters(first uint64, sure, spare bool) {
-	if l.ledger.open {
+func (s *State) OpenCounters(first uint64, sure, spare bool) {
+	if s.ledger.open {
 		return
 	}
-	t := Counters{Counted: max(first, 1) - 1}
+	c := Counters{Counted: max(first, 1) - 1}
 	if spare {
-		t.Spared = t.Counted
+		c.Spared = c.Counted
 	}
-	if settled := max(l.floor, l.purged); settled > t.Counted {
-		t.Total[Unknown], t.Counted = settled-t.Counted, settled
+	if settled := max(s.floor, s.purged); settled > c.Counted {
+		c.Total[Unknown], c.Counted = settled-c.Counted, settled
 	}
-	t.Total[Unknown] += l.settled.Count(t.Counted + 1)
-	if t.Total[Unknown] > 0 {
-		t.Highest[Unknown] = max(l.LastKnown(), t.Counted)
+	c.Total[Unknown] += s.settled.Count(c.Counted + 1)
+	if c.Total[Unknown] > 0 {
+		c.Highest[Unknown] = max(s.LastKnown(), c.Counted)
 	}
-	t.Unsure = !sure && l.LastKnown() <= max(first, 1)-1
-	l.ledger.Counters, l.ledger.open, l.ledger.unsaved = t, true, true
+	c.Unsure = !sure && s.LastKnown() <= max(first, 1)-1
+	s.ledger.Counters, s.ledger.open, s.ledger.unsaved = c, true, true
 }
 
 // Spared returns Counters.Spared.
-func (l *State) Spared() uint64 { return l.ledger.Spared }
+func (s *State) Spared() uint64 { return s.ledger.Spared }
 
 // OpenSharedCounters is OpenCounters for redriven messages; see Counters.Shared.
-func (l *State) OpenSharedCounters() {
-	if !l.ledger.open {
-		l.ledger.Counters = Counters{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
-		l.ledger.open, l.ledger.unsaved = true, true
+func (s *State) OpenSharedCounters() {
+	if !s.ledger.open {
+		s.ledger.Counters = Counters{Shared: true, Partial: s.floor > 0 || len(s.settled) > 0}
+		s.ledger.open, s.ledger.unsaved = true, true
 	}
 }
 
 // Expect records newly stored redriven messages, so that they are counted even if they expire or are purged unread.
-func (l *State) Expect(stored SeqRanges) {
+func (s *State) Expect(stored SeqRanges) {
 	var left SeqRanges
 	for _, r := range stored {
-		left = slices.AppendSeq(left, l.uncounted(r[0], r[1]))
+		left = slices.AppendSeq(left, s.uncounted(r[0], r[1]))
 	}
 	if len(left) > 0 {
-		l.do(Op{Do: opFinish, Expected: left})
+		s.do(Op{Do: opFinish, Expected: left})
 	}
 }
 
 // CountFilterErrors counts n failed evaluations of the group's filter. The count is journaled with the next change.
-func (l *State) CountFilterErrors(n int) {
+func (s *State) CountFilterErrors(n int) {
 	if n > 0 {
-		l.ledger.FilterErrors += uint64(n)
-		l.ledger.unsaved = true
+		s.ledger.FilterErrors += uint64(n)
+		s.ledger.unsaved = true
 	}
 }
 
 // RecordFilter records that the filter with the given checksum applies from now on. If first is true, the group has had no
 // other filter. The change is persisted with the next state change, which is the first that can depend on it.
-func (l *State) RecordFilter(sum uint64, first bool) {
-	g := &l.ledger
-	if !g.open || g.FilterSum == sum {
+func (s *State) RecordFilter(sum uint64, first bool) {
+	l := &s.ledger
+	if !l.open || l.FilterSum == sum {
 		return
 	}
-	if g.FilterSum, g.unsaved = sum, true; !first {
-		g.FilterAfter = l.LastKnown()
+	if l.FilterSum, l.unsaved = sum, true; !first {
+		l.FilterAfter = s.LastKnown()
 	}
 }
 
 // ExpectPurge announces a purge up to last, so that a read that misses those messages does not count them as expired.
-func (l *State) ExpectPurge(last uint64) {
-	if l.ledger.open && last > l.ledger.Purge {
-		l.ledger.Purge = last
-		l.SaveCounters()
+func (s *State) ExpectPurge(last uint64) {
+	if s.ledger.open && last > s.ledger.Purge {
+		s.ledger.Purge = last
+		s.SaveCounters()
 	}
 }
 
 // CountRemoved counts the unsettled messages up to last, except those in absent. It does not affect delivery.
-func (l *State) CountRemoved(last uint64, absent SeqRanges, o Outcome) {
-	if l.countThrough(last, absent, o) {
-		l.SaveCounters()
+func (s *State) CountRemoved(last uint64, absent SeqRanges, o Outcome) {
+	if s.countThrough(last, absent, o) {
+		s.SaveCounters()
 	}
 }
 
 // countThrough is CountRemoved without the operation that saves the counters. It reports whether they have changed.
-func (l *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
-	if !l.ledger.open || last <= max(l.ledger.Counted, l.floor) {
+func (s *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
+	if !s.ledger.open || last <= max(s.ledger.Counted, s.floor) {
 		return false
 	}
-	for _, r := range l.backlogIn(1, last, absent) {
-		l.ledger.add(r, o)
+	for _, r := range s.backlogIn(1, last, absent) {
+		s.ledger.add(r, o)
 	}
-	l.ledger.Counted, l.ledger.unsaved = last, true
+	s.ledger.Counted, s.ledger.unsaved = last, true
 	return true
 }
 
 // SaveCounters makes the next Unsaved include the counters, even if no message was settled.
-func (l *State) SaveCounters() {
-	l.ledger.unsaved = true
-	l.do(Op{Do: opFinish})
+func (s *State) SaveCounters() {
+	s.ledger.unsaved = true
+	s.do(Op{Do: opFinish})
 }
 
 // Account returns the counters and the number of pending messages, given the stream's first and last sequence. It ignores those in absent,
 // and counts unsettled messages before first as expired, even if no read has shown that. ok is false before OpenCounters.
-func (l *State) Account(first, last uint64, absent SeqRanges) (t Counters, backlog uint64, ok bool) {
+func (s *State) Account(first, last uint64, absent SeqRanges) (c Counters, backlog uint64, ok bool) {
 	first = max(first, 1)
-	preview := ledger{Counters: l.ledger.Counters}
-	for _, r := range l.backlogIn(1, first-1, absent) {
+	preview := ledger{Counters: s.ledger.Counters}
+	for _, r := range s.backlogIn(1, first-1, absent) {
 		preview.add(r, Expired)
 	}
-	return preview.Counters, l.backlogIn(first, last, absent).Count(0), l.ledger.open
+	return preview.Counters, s.backlogIn(first, last, absent).Count(0), s.ledger.open
 }
 
 // HasUncountedDelivery reports whether a delivered message up to last has no outcome yet, and so may still be acknowledged.
-func (l *State) HasUncountedDelivery(last uint64) bool {
-	counted := max(l.floor, l.ledger.Counted)
-	if !l.ledger.open || last <= counted {
+func (s *State) HasUncountedDelivery(last uint64) bool {
+	counted := max(s.floor, s.ledger.Counted)
+	if !s.ledger.open || last <= counted {
 		return false
 	}
-	for seq, m := range l.tracked {
+	for seq, m := range s.tracked {
 		if counted < seq && seq <= last && m.firstDelivered != 0 {
 			return true
 		}
@@ -203,20 +203,20 @@ func (l *State) HasUncountedDelivery(last uint64) bool {
 }
 
 // SkipTo is Begin for discarding the messages before from. The counts continue, and later settled messages stay settled.
-func (l *State) SkipTo(gen uint32, from uint64) {
-	before, later := l.ledger.Counters, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
-	l.Begin(gen, from)
-	l.ledger.AtSeek, l.ledger.Spared, l.ledger.FilterAfter = before.AtSeek, before.Spared, before.FilterAfter
-	l.FinishAs(later, Absent)
+func (s *State) SkipTo(gen uint32, from uint64) {
+	before, later := s.ledger.Counters, s.Settled(len(s.settled)).Within(max(from, 1), s.LastKnown())
+	s.Begin(gen, from)
+	s.ledger.AtSeek, s.ledger.Spared, s.ledger.FilterAfter = before.AtSeek, before.Spared, before.FilterAfter
+	s.FinishAs(later, Absent)
 }
 
 // backlogIn returns the group's messages in [from, to] that have no outcome yet, except those in absent.
-func (l *State) backlogIn(from, to uint64, absent SeqRanges) (all SeqRanges) {
-	all = slices.Collect(l.uncounted(from, to))
+func (s *State) backlogIn(from, to uint64, absent SeqRanges) (all SeqRanges) {
+	all = slices.Collect(s.uncounted(from, to))
 	switch {
 	case len(all) == 0:
-	case l.ledger.Shared:
-		all = all.Intersect(RangesOf(l.trackedIn(Run{from, to})).Union(l.ledger.expected))
+	case s.ledger.Shared:
+		all = all.Intersect(RangesOf(s.trackedIn(Run{from, to})).Union(s.ledger.expected))
 	case len(absent) > 0:
 		all = all.Intersect(absent.Gaps(from, to))
 	}
@@ -224,10 +224,10 @@ func (l *State) backlogIn(from, to uint64, absent SeqRanges) (all SeqRanges) {
 }
 
 // uncounted yields the ranges within [from, to] that are neither settled nor counted.
-func (l *State) uncounted(from, to uint64) iter.Seq[Run] {
+func (s *State) uncounted(from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		from := max(from, l.floor+1, l.ledger.Counted+1)
-		for _, done := range l.settled[l.settled.after(from):] {
+		from := max(from, s.floor+1, s.ledger.Counted+1)
+		for _, done := range s.settled[s.settled.after(from):] {
 			if done[0] > to {
 				break
 			}
@@ -243,80 +243,80 @@ func (l *State) uncounted(from, to uint64) iter.Seq[Run] {
 }
 
 // count gives an outcome to the uncounted messages in [from, to], which are about to be settled.
-func (l *State) count(from, to uint64, o Outcome) {
-	g := &l.ledger
-	for r := range l.uncounted(from, to) {
-		g.unsaved = true // save the totals even if unchanged, or reloading the state would count the range as Unknown
+func (s *State) count(from, to uint64, o Outcome) {
+	l := &s.ledger
+	for r := range s.uncounted(from, to) {
+		l.unsaved = true // save the totals even if unchanged, or reloading the state would count the range as Unknown
 		switch {
-		case !g.open:
-		case g.Shared && (o == unread || o == Unknown):
-			g.Partial = g.Partial || o == Unknown
-			for _, own := range g.expected.Within(r[0], r[1]) {
-				g.add(own, o)
+		case !l.open:
+		case l.Shared && (o == unread || o == Unknown):
+			l.Partial = l.Partial || o == Unknown
+			for _, own := range l.expected.Within(r[0], r[1]) {
+				l.add(own, o)
 			}
 		default:
-			g.add(r, o)
+			l.add(r, o)
 		}
 	}
-	g.expected.remove(Run{from, to})
+	l.expected.remove(Run{from, to})
 }
 
 // add does all counting. Missing messages count as Skipped instead of Expired if they were purged.
-func (g *ledger) add(r Run, o Outcome) {
+func (l *ledger) add(r Run, o Outcome) {
 	if o == Absent {
 		return
 	}
 	if o == unread || o == Expired {
 		switch o = Expired; {
-		case r[1] <= g.Purge:
+		case r[1] <= l.Purge:
 			o = Skipped
-		case r[0] <= g.Purge:
-			g.add(Run{r[0], g.Purge}, Skipped)
-			r[0] = g.Purge + 1
-		case g.Unsure:
+		case r[0] <= l.Purge:
+			l.add(Run{r[0], l.Purge}, Skipped)
+			r[0] = l.Purge + 1
+		case l.Unsure:
 			o = Unknown
 		}
 	}
 	rare := o != Acknowledged && o != Filtered && o != Expired // the others would enlarge most journal writes
-	if rare && !g.Shared && (g.Total[o] == 0 || g.Highest[o] > 0) {
-		g.Highest[o] = max(g.Highest[o], r[1])
+	if rare && !l.Shared && (l.Total[o] == 0 || l.Highest[o] > 0) {
+		l.Highest[o] = max(l.Highest[o], r[1])
 	}
-	g.Total[o] += r[1] - r[0] + 1
-	g.Unsure, g.unsaved = false, true
-	if g.observer != nil {
-		g.observer(r, o)
+	l.Total[o] += r[1] - r[0] + 1
+	l.Unsure, l.unsaved = false, true
+	if l.observer != nil {
+		l.observer(r, o)
 	}
 }
 
 // afterSeek returns the ledger after a seek to floor+1.
-func (g ledger) afterSeek(floor uint64) ledger {
-	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
-	g.FilterAfter = 0 // the messages after floor are read again
-	return g
+func (l ledger) afterSeek(floor uint64) ledger {
+	l.AtSeek, l.Counted, l.Spared, l.Unsure, l.unsaved = l.Total, floor, 0, false, true
+	l.FilterAfter = 0 // the messages after floor are read again
+	return l
 }
 
-func (g *ledger) apply(o Op) {
+func (l *ledger) apply(o Op) {
 	for _, r := range o.Expected {
-		g.expected.Add(r[0], r[1])
+		l.expected.Add(r[0], r[1])
 	}
 	if o.Counters != nil {
-		g.Counters, g.open, g.unsaved = *o.Counters, true, false
+		l.Counters, l.open, l.unsaved = *o.Counters, true, false
 	}
-	g.expected.remove(Run{0, g.Counted})
-	g.expected = g.expected[:min(len(g.expected), maxExpected)]
+	l.expected.remove(Run{0, l.Counted})
+	l.expected = l.expected[:min(len(l.expected), maxExpected)]
 }
 
 // appendTo attaches the counters to the last operation, if they have unsaved changes.
-func (g *ledger) appendTo(ops []Op) {
-	if g.open && g.unsaved && len(ops) > 0 {
-		ops[len(ops)-1].Counters, g.unsaved = new(g.Counters), false
+func (l *ledger) appendTo(ops []Op) {
+	if l.open && l.unsaved && len(ops) > 0 {
+		ops[len(ops)-1].Counters, l.unsaved = new(l.Counters), false
 	}
 }
 
 // CountersSnapshot restores only the counters of redriven messages. It has no sequences, so it survives their renumbering.
-func (l *State) CountersSnapshot() []Op {
-	l.OpenSharedCounters()
-	t := l.ledger.Counters
-	t.Counted, t.Purge = 0, 0
-	return []Op{{Do: opFinish, Counters: &t}}
+func (s *State) CountersSnapshot() []Op {
+	s.OpenSharedCounters()
+	c := s.ledger.Counters
+	c.Counted, c.Purge = 0, 0
+	return []Op{{Do: opFinish, Counters: &c}}
 }

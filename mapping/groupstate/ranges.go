@@ -79,10 +79,10 @@ func (r SeqRanges) Count(first uint64) (n uint64) {
 }
 
 // Settled returns the settled sequences: the range from 1 to the floor, and at most limit later ranges.
-func (l *State) Settled(limit int) SeqRanges {
+func (s *State) Settled(limit int) SeqRanges {
 	var all SeqRanges
-	all.Add(1, l.floor)
-	return append(all, l.settled[:min(limit, len(l.settled))]...)
+	all.Add(1, s.floor)
+	return append(all, s.settled[:min(limit, len(s.settled))]...)
 }
 
 func (r SeqRanges) Intersect(other SeqRanges) (both SeqRanges) {

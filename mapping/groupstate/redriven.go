@@ -17,39 +17,39 @@ func Link(live, redriven *State) {
 
 // BlocksPeer reports whether a FIFO group has no capacity for further redriven messages. Unread ones could have any key, so the caller must
 // not deliver live messages while there may be some, and Next no longer gives live messages priority.
-func (l *State) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
+func (s *State) BlocksPeer() bool { return s.redriven && s.ordered && s.Full() }
 
-// peerLeads reports whether the next message of a list should come from l.peer.
-func (l *State) peerLeads(id listID) bool {
+// peerLeads reports whether the next message of a list should come from s.peer.
+func (s *State) peerLeads(id listID) bool {
 	switch {
-	case !l.peer.has(id):
+	case !s.peer.has(id):
 		return false
-	case !l.has(id):
+	case !s.has(id):
 		return true
-	case id == retry && l.lists[id][0].rank != l.peer.lists[id][0].rank:
-		return l.peer.lists[id][0].rank < l.lists[id][0].rank
+	case id == retry && s.lists[id][0].rank != s.peer.lists[id][0].rank:
+		return s.peer.lists[id][0].rank < s.lists[id][0].rank
 	}
-	return l.peer.redriven
+	return s.peer.redriven
 }
 
-// peerBlocks reports whether the messages of l.peer block a FIFO key.
-func (l *State) peerBlocks(key uint64) bool {
-	if l.peer == nil {
+// peerBlocks reports whether the messages of s.peer block a FIFO key.
+func (s *State) peerBlocks(key uint64) bool {
+	if s.peer == nil {
 		return false
 	}
-	k := l.peer.orderedKeys[key]
-	return k != nil && (l.peer.redriven || len(k.inFlight) > 0)
+	k := s.peer.orderedKeys[key]
+	return k != nil && (s.peer.redriven || len(k.inFlight) > 0)
 }
 
 // correctKey sets the key of a message that was just read, because earlier versions journaled redriven messages without keys.
-func (l *State) correctKey(seq, key uint64) {
-	m := l.tracked[seq]
-	if m == nil || m.key == key || !l.ordered {
+func (s *State) correctKey(seq, key uint64) {
+	m := s.tracked[seq]
+	if m == nil || m.key == key || !s.ordered {
 		return
 	}
-	l.leaveKey(m)
-	m.key, l.keyed = key, l.keyed || key != 0
-	if m.batch != nil && seq > l.purged {
-		l.occupyKey(m)
+	s.leaveKey(m)
+	m.key, s.keyed = key, s.keyed || key != 0
+	if m.batch != nil && seq > s.purged {
+		s.occupyKey(m)
 	}
 }

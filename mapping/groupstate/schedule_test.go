@@ -65,11 +65,11 @@ func replay(t *testing.T, ordered bool, ops []Op) *State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := New(ordered)
+	s := New(ordered)
 	for _, o := range stored {
-		l.Apply(o)
+		s.Apply(o)
 	}
-	return l
+	return s
 }
 
 // successors returns d and two drivers that simulate a failover: one rebuilt from d's journal, and one from its

@@ -123,41 +123,41 @@ type batch struct {
 // New returns the state of a consumer group that has read nothing yet. If ordered is set (FIFO), a message is not
 // delivered while an earlier one with the same group key is in flight or awaits redelivery.
 func New(ordered bool) *State {
-	l := &State{ordered: ordered, thresholds: backlogThresholds{tracked: MaxKnown / 2, perKey: 200}}
-	l.resetMaps()
-	return l
+	s := &State{ordered: ordered, thresholds: backlogThresholds{tracked: MaxKnown / 2, perKey: 200}}
+	s.resetMaps()
+	return s
 }
 
-func (l *State) resetMaps() {
-	l.tracked, l.orderedKeys, l.ring.byKey, l.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*ringKey), make(map[uint64]*batch)
-	l.attempts = make(map[uint64]*batch)
+func (s *State) resetMaps() {
+	s.tracked, s.orderedKeys, s.ring.byKey, s.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*ringKey), make(map[uint64]*batch)
+	s.attempts = make(map[uint64]*batch)
 }
 
 // CountEach enables SQS semantics, which treat each message independently of its batch. In a FIFO group, a requeued
 // message can then be redelivered while later ones of its key are in flight. Every visibility timeout counts as a
 // failed attempt, whether or not the client received the message.
-func (l *State) CountEach() {
-	if l.perMessage {
+func (s *State) CountEach() {
+	if s.perMessage {
 		return
 	}
-	l.perMessage = true
-	for _, m := range l.tracked {
-		l.reschedule(m)
+	s.perMessage = true
+	for _, m := range s.tracked {
+		s.reschedule(m)
 	}
 }
 
 // Ordered reports whether messages are delivered in FIFO order within each group key.
-func (l *State) Ordered() bool { return l.ordered }
+func (s *State) Ordered() bool { return s.ordered }
 
 // Begin seeks to sequence from, as generation gen. It ends all deliveries, and clears all failure counts.
-func (l *State) Begin(gen uint32, from uint64) {
-	l.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
+func (s *State) Begin(gen uint32, from uint64) {
+	s.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
 }
 
-func (l *State) Choose(c MessageTags) { l.do(Op{Do: opSetTags, MessageTags: &c}) }
+func (s *State) Choose(c MessageTags) { s.do(Op{Do: opSetTags, MessageTags: &c}) }
 
 // Started reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
-func (l *State) Started() bool { return l.started }
+func (s *State) Started() bool { return s.started }
 
 // Pause suspends a group's deliveries. For identifies the job that requested it.
 type Pause struct {
@@ -166,95 +166,95 @@ type Pause struct {
 }
 
 // Hold pauses delivery, or resumes it if p.Until has passed. It returns false while another job's pause is active.
-func (l *State) Hold(now int64, p Pause) bool {
-	if l.pause.Until > now && l.pause.For != p.For {
+func (s *State) Hold(now int64, p Pause) bool {
+	if s.pause.Until > now && s.pause.For != p.For {
 		return false
 	}
-	if l.pause != p {
-		l.do(Op{Do: opPause, Pause: &p})
+	if s.pause != p {
+		s.do(Op{Do: opPause, Pause: &p})
 	}
 	return true
 }
 
 // Held reports whether delivery is paused (see Hold) at now, in Unix milliseconds.
-func (l *State) Held(now int64) bool { return l.pause.Until > now }
+func (s *State) Held(now int64) bool { return s.pause.Until > now }
 
 // SetLimit sets the failures after which a message is dead-lettered; 0 means never. After a change from 0, earlier failures count only with
 // CountEach, because SQS compares the total receive count.
-func (l *State) SetLimit(n int) {
-	if l.unlimited != (n == 0) && !l.perMessage {
-		l.do(Op{Do: opFinish, Unlimited: new(n == 0)})
+func (s *State) SetLimit(n int) {
+	if s.unlimited != (n == 0) && !s.perMessage {
+		s.do(Op{Do: opFinish, Unlimited: new(n == 0)})
 	}
-	if l.limit == n {
+	if s.limit == n {
 		return
 	}
-	l.limit = n
-	l.exhausted = nil
-	for _, m := range l.tracked {
+	s.limit = n
+	s.exhausted = nil
+	for _, m := range s.tracked {
 		if m.batch == nil && m.hasFailed() {
-			l.reschedule(m)
-			l.checkFailures(m)
+			s.reschedule(m)
+			s.checkFailures(m)
 		}
 	}
-	slices.Sort(l.exhausted)
+	slices.Sort(s.exhausted)
 }
 
-func (l *State) applyUnlimited(unlimited bool) {
-	if l.unlimited && !unlimited {
-		for _, m := range l.tracked {
+func (s *State) applyUnlimited(unlimited bool) {
+	if s.unlimited && !unlimited {
+		for _, m := range s.tracked {
 			m.exempt = m.failures
-			l.reschedule(m)
+			s.reschedule(m)
 		}
 	}
-	l.unlimited = unlimited
+	s.unlimited = unlimited
 }
 
 // Gen returns the consumer group's generation: a counter that grows each time the group's read position is reset.
-func (l *State) Gen() uint32 { return l.gen }
+func (s *State) Gen() uint32 { return s.gen }
 
-func (l *State) Chosen() MessageTags { return l.tagFilter }
+func (s *State) Chosen() MessageTags { return s.tagFilter }
 
 // Floor returns the sequence number up to which all messages are settled (acknowledged or otherwise finished).
-func (l *State) Floor() uint64 { return l.floor }
+func (s *State) Floor() uint64 { return s.floor }
 
 // Out returns the number of in-flight messages.
-func (l *State) Out() int { return l.inFlight }
+func (s *State) Out() int { return s.inFlight }
 
 // Done reports whether message seq is settled (acknowledged or otherwise finished).
-func (l *State) Done(seq uint64) bool { return seq <= l.floor || l.settled.Has(seq) }
+func (s *State) Done(seq uint64) bool { return seq <= s.floor || s.settled.Has(seq) }
 
 // DoneFrom counts the settled messages above the floor, from sequence first on.
-func (l *State) DoneFrom(first uint64) uint64 { return l.settled.Count(first) }
+func (s *State) DoneFrom(first uint64) uint64 { return s.settled.Count(first) }
 
 // LastKnown returns the highest sequence that was read, is settled, or is known from the journal.
-func (l *State) LastKnown() uint64 {
-	top := max(l.read, l.floor)
-	if n := len(l.settled); n > 0 {
-		top = max(top, l.settled[n-1][1])
+func (s *State) LastKnown() uint64 {
+	top := max(s.read, s.floor)
+	if n := len(s.settled); n > 0 {
+		top = max(top, s.settled[n-1][1])
 	}
-	if n := len(l.ahead); n > 0 {
-		top = max(top, l.ahead[n-1])
+	if n := len(s.ahead); n > 0 {
+		top = max(top, s.ahead[n-1])
 	}
 	return top
 }
 
 // GiveMoreTime postpones the deadline of every in-flight batch by more, but not beyond a whole visibility timeout from now.
-func (l *State) GiveMoreTime(now, more int64) {
-	for _, b := range l.batches {
+func (s *State) GiveMoreTime(now, more int64) {
+	for _, b := range s.batches {
 		if b.inFlight != 0 {
 			b.until = max(b.until, min(b.until+more, now+b.until-b.delivered))
-			l.timers.push(timer{b.nextTimer(), b.id, true})
+			s.timers.push(timer{b.nextTimer(), b.id, true})
 		}
 	}
 }
 
 // KnownFrom counts the unsettled messages in memory from sequence first on, and those of them that are in flight.
-func (l *State) KnownFrom(first uint64) (known, out int) {
-	if first = max(first, l.purged+1); first <= l.floor+1 {
-		return len(l.tracked) + int(l.backlogs.messages), l.inFlight
+func (s *State) KnownFrom(first uint64) (known, out int) {
+	if first = max(first, s.purged+1); first <= s.floor+1 {
+		return len(s.tracked) + int(s.backlogs.messages), s.inFlight
 	}
-	known = int(l.backlogs.countFrom(first))
-	for seq, m := range l.tracked {
+	known = int(s.backlogs.countFrom(first))
+	for seq, m := range s.tracked {
 		if seq < first {
 			continue
 		}
@@ -267,8 +267,8 @@ func (l *State) KnownFrom(first uint64) (known, out int) {
 }
 
 // Hidden counts the waiting messages whose delivery delay, or whose retry delay, has not ended.
-func (l *State) Hidden(now int64) (delayed, retrying int) {
-	for _, m := range l.tracked {
+func (s *State) Hidden(now int64) (delayed, retrying int) {
+	for _, m := range s.tracked {
 		switch {
 		case m.batch != nil || m.deliverableAt() <= now:
 		case m.ticket == 0:
@@ -281,22 +281,22 @@ func (l *State) Hidden(now int64) (delayed, retrying int) {
 }
 
 // KeyWaits reports whether a FIFO group holds a message in memory that has the given group key hash and awaits delivery.
-func (l *State) KeyWaits(key uint64) bool {
-	k := l.orderedKeys[key]
+func (s *State) KeyWaits(key uint64) bool {
+	k := s.orderedKeys[key]
 	return k != nil && len(k.waiting) > 0
 }
 
-// Keyed reports whether any message that l has seen so far had a group key (like an SQS MessageGroupId).
-func (l *State) Keyed() bool { return l.keyed }
+// Keyed reports whether any message that s has seen so far had a group key (like an SQS MessageGroupId).
+func (s *State) Keyed() bool { return s.keyed }
 
 // Full reports whether the state has reached its capacity. The caller should then stop reading.
-func (l *State) Full() bool {
-	return l.AtLimit() || l.Tracked() >= l.Capacity()
+func (s *State) Full() bool {
+	return s.AtLimit() || s.Tracked() >= s.Capacity()
 }
 
 // AtLimit reports whether the state has reached MaxKnown or MaxBacklog, so that a higher capacity would not help.
-func (l *State) AtLimit() bool {
-	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
+func (s *State) AtLimit() bool {
+	return len(s.tracked)+s.backlogs.runs >= MaxKnown || s.backlogs.messages >= MaxBacklog
 }
 
 // View is the delivery state of an in-flight or failed message, as State.Views reports it.
@@ -307,8 +307,8 @@ type View struct {
 }
 
 // Views returns the in-flight and failed messages in order, and the settled ranges above the floor.
-func (l *State) Views() (all []View, done SeqRanges) {
-	for _, m := range l.tracked {
+func (s *State) Views() (all []View, done SeqRanges) {
+	for _, m := range s.tracked {
 		if m.batch == nil && m.failures == 0 {
 			continue
 		}
@@ -319,40 +319,40 @@ func (l *State) Views() (all []View, done SeqRanges) {
 		all = append(all, v)
 	}
 	slices.SortFunc(all, func(a, b View) int { return cmp.Compare(a.Seq, b.Seq) })
-	return all, slices.Clone(l.settled)
+	return all, slices.Clone(s.settled)
 }
 
-func (l *State) track(seq, key uint64) *message {
-	m := l.tracked[seq]
+func (s *State) track(seq, key uint64) *message {
+	m := s.tracked[seq]
 	if m == nil {
 		m = &message{seq: seq, key: key}
-		l.keyed = l.keyed || key != 0
-		l.tracked[seq] = m
-		if seq > l.read {
-			i, _ := slices.BinarySearch(l.ahead, seq)
-			l.ahead = slices.Insert(l.ahead, i, seq)
+		s.keyed = s.keyed || key != 0
+		s.tracked[seq] = m
+		if seq > s.read {
+			i, _ := slices.BinarySearch(s.ahead, seq)
+			s.ahead = slices.Insert(s.ahead, i, seq)
 		}
 	}
 	return m
 }
 
 // makeAvailable schedules a message for delivery, or for dead-lettering if it has exhausted its attempts.
-func (l *State) makeAvailable(m *message) {
+func (s *State) makeAvailable(m *message) {
 	m.batch = nil
 	switch {
-	case !l.ordered:
-		l.enlist(m)
-	case m.seq <= l.read:
-		k := l.orderedKey(m.key)
+	case !s.ordered:
+		s.enlist(m)
+	case m.seq <= s.read:
+		k := s.orderedKey(m.key)
 		k.waiting.add(m.seq)
-		l.keyChanged(m.key, k)
+		s.keyChanged(m.key, k)
 	}
-	l.checkFailures(m)
+	s.checkFailures(m)
 }
 
-func (l *State) checkFailures(m *message) {
-	if l.isExhausted(m) {
-		l.exhausted = append(l.exhausted, m.seq)
+func (s *State) checkFailures(m *message) {
+	if s.isExhausted(m) {
+		s.exhausted = append(s.exhausted, m.seq)
 	}
 }
 
@@ -364,20 +364,20 @@ func (m *message) deliverableAt() int64 {
 	return m.due
 }
 
-func (l *State) isExhausted(m *message) bool { return l.limit > 0 && m.failures-m.exempt >= l.limit }
+func (s *State) isExhausted(m *message) bool { return s.limit > 0 && m.failures-m.exempt >= s.limit }
 
-func (l *State) orderedKey(key uint64) *orderedKey {
-	n := l.orderedKeys[key]
+func (s *State) orderedKey(key uint64) *orderedKey {
+	n := s.orderedKeys[key]
 	if n == nil {
 		n = &orderedKey{}
-		l.orderedKeys[key] = n
+		s.orderedKeys[key] = n
 	}
 	return n
 }
 
 // canFollow reports whether a message of key k may be delivered, given the key's in-flight messages; see CountEach.
-func (l *State) canFollow(k *orderedKey, seq uint64) bool {
-	return len(k.inFlight) == 0 || l.perMessage && seq < k.inFlight[0]
+func (s *State) canFollow(k *orderedKey, seq uint64) bool {
+	return len(k.inFlight) == 0 || s.perMessage && seq < k.inFlight[0]
 }
 
 func (k *orderedKey) waitingBefore(seq uint64) int {
@@ -386,16 +386,16 @@ func (k *orderedKey) waitingBefore(seq uint64) int {
 }
 
 // occupyKey moves a message from the waiting set of its FIFO key to the in-flight set.
-func (l *State) occupyKey(m *message) {
-	k := l.orderedKey(m.key)
+func (s *State) occupyKey(m *message) {
+	k := s.orderedKey(m.key)
 	k.waiting.remove(m.seq)
 	k.inFlight.add(m.seq)
-	l.keyChanged(m.key, k)
+	s.keyChanged(m.key, k)
 }
 
 // leaveKey removes a message from the waiting or in-flight set of its FIFO key.
-func (l *State) leaveKey(m *message) {
-	k := l.orderedKeys[m.key]
+func (s *State) leaveKey(m *message) {
+	k := s.orderedKeys[m.key]
 	if k == nil {
 		return
 	}
@@ -404,11 +404,11 @@ func (l *State) leaveKey(m *message) {
 	} else {
 		k.waiting.remove(m.seq)
 	}
-	l.keyChanged(m.key, k)
+	s.keyChanged(m.key, k)
 }
 
 // Waits reports whether message seq is held in memory and is waiting: neither finished nor in flight.
-func (l *State) Waits(seq uint64) bool {
-	m := l.tracked[seq]
+func (s *State) Waits(seq uint64) bool {
+	m := s.tracked[seq]
 	return m != nil && m.batch == nil
 }
