@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"time"
 
@@ -13,8 +14,8 @@ import (
 	"dms/deploy/config"
 	"dms/deploy/freeze"
 	"dms/deploy/membership"
-	"dms/deploy/snskey"
 	"dms/facade"
+	"dms/facade/console"
 	"dms/facade/middleware"
 	"dms/facade/ports"
 	"dms/facade/service/sqsqueue"
@@ -23,73 +24,95 @@ import (
 	"dms/tenancy"
 )
 
-func (n *Node) createAPI(context.Context) (stop, error) {
-	requests, err := n.monitor.Requests()
+// createAPI creates the console, the backup service and the API. It also returns the handler that serves them all.
+func createAPI(s *sequence, c *core, m *monitoring, freezer *freeze.Service) (*facade.API, http.Handler, error) {
+	s.begin("console")
+	web, err := newConsole(c)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	meter, err := n.monitor.Messages(&n.traffic, n.broker.CachedNames)
-	if err != nil {
-		return nil, err
-	}
-	n.broker.ObserveSettlements(meter.RecordSettlement)
-	denied, err := n.monitor.PolicyDenials()
-	if err != nil {
-		return nil, err
-	}
-	accessLog, err := n.requestLog()
-	if err != nil {
-		return nil, err
-	}
-	tokenKeys := n.keys.Sealing("sns confirmation")
-	projects, api := n.tenants.registry, n.config.API
-	n.facade, err = facade.New(facade.Options{
-		Deps: ports.Deps{
-			Broker: n.broker, Meter: meter, History: n.history, Stats: &n.stats, Alarms: n.alarms,
-			Projects: auth.Admission{Projects: projects, IsConfiguredKey: n.keystore.IsConfigured},
-			Tenants:  freeze.Tenants{Registry: projects, Nodes: n.nodes}, ProjectStates: n.freezer, Cluster: clusterReport{n.cluster, n.backupAges},
-			Audit: n.trail, Credentials: n.credentials, AccessKeys: n.clusterKeys(), Console: n.console,
-			Pusher: n.pusher, SigningKeys: n.snsKeys, TokenKeys: tokenKeys,
-			Current: n.keystore.Current, ProjectName: n.tenants.name, StoredBytes: n.usage.ProjectBytes, Log: n.log,
 
-			PublicURL: api.PublicURL, LocalURL: n.URL(), Region: api.Region, Domain: api.Domain,
-			ProviderIDs: n.providerIDs(), ProjectLimits: n.projectLimits(), SampleEvery: n.config.Monitoring.SampleEvery,
-			Encryption: sqsqueue.Encryption{Active: n.cluster.Encrypted, Confirm: n.cluster.ConfirmEncrypted, Simulated: n.simulatesEncryption},
-			Accounts:   n.accountNumbers, AnyCaller: n.anyCaller, KeyIdentity: n.keyIdentity,
-		},
-		Config: middleware.Config{
-			Limits: n.requestLimits(), Proxies: api.TrustedProxies, Memory: n.ledger, CheckDisks: n.cluster.CheckDisks, AdmitSend: n.admitSend,
-			Observe: observe(requests, n.tls != nil), Denied: denied, Requests: accessLog,
-		},
-	})
+	s.begin("backups")
+	ages := backupservice.NewAges(c.control.records, c.tenants.registry)
+	backups, err := newBackupHandler(c, m, freezer, ages)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return closing(n.facade.Close), nil
+
+	s.begin("api")
+	api, err := newFacade(c, m, freezer, web, ages)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.onClose(api.Close)
+
+	return api, &routes{api: c.monitor.Trace(api.Handler()), backups: backups, devIDP: c.dev.idp, providers: c.logins.providers}, nil
 }
 
-func (n *Node) providerIDs() map[string]string {
+func newFacade(c *core, m *monitoring, freezer *freeze.Service, web *console.Console, ages *backupservice.Ages) (*facade.API, error) {
+	q, t, api := c.queues, c.tenants, c.config.API
+	requests, err := c.monitor.Requests()
+	if err != nil {
+		return nil, err
+	}
+	meter, err := c.monitor.Messages(q.traffic, q.broker.CachedNames)
+	if err != nil {
+		return nil, err
+	}
+	q.broker.ObserveSettlements(meter.RecordSettlement)
+	denied, err := c.monitor.PolicyDenials()
+	if err != nil {
+		return nil, err
+	}
+	accessLog, err := requestLog(c.config)
+	if err != nil {
+		return nil, err
+	}
+	return facade.New(facade.Options{
+		Deps: ports.Deps{
+			Broker: q.broker, Meter: meter, History: m.history, Stats: q.stats, Alarms: m.alarms,
+			Projects: auth.Admission{Projects: t.registry, IsConfiguredKey: t.keystore.IsConfigured},
+			Tenants:  freeze.Tenants{Registry: t.registry, Nodes: c.control.nodes}, ProjectStates: freezer, Cluster: clusterReport{m.cluster, ages},
+			Audit: c.trail, Credentials: c.credentials, AccessKeys: c.clusterKeys(), Console: web,
+			Pusher: q.pusher, SigningKeys: q.snsKeys, TokenKeys: c.keys.Sealing("sns confirmation"),
+			Current: t.keystore.Current, ProjectName: t.name, StoredBytes: q.usage.ProjectBytes, Log: c.log,
+
+			PublicURL: api.PublicURL, LocalURL: c.api.url, Region: api.Region, Domain: api.Domain,
+			ProviderIDs: providerIDs(c.logins.providers), ProjectLimits: t.defaults, SampleEvery: c.config.Monitoring.SampleEvery,
+			Encryption: sqsqueue.Encryption{Active: m.cluster.Encrypted, Confirm: m.cluster.ConfirmEncrypted, Simulated: c.dev.simulatesEncryption},
+			Accounts:   c.dev.accountNumbers, AnyCaller: c.dev.anyCaller, KeyIdentity: t.keyIdentity,
+		},
+		Config: middleware.Config{
+			Limits: requestLimits(c.config), Proxies: api.TrustedProxies,
+			Memory: c.memory.ledger, CheckDisks: m.cluster.CheckDisks, AdmitSend: c.memory.admitSend,
+			Observe: observe(requests, c.api.tls != nil), Denied: denied, Requests: accessLog,
+		},
+	})
+}
+
+// providerIDs maps the issuer of each identity provider to its ID.
+func providerIDs(providers []config.IdentityProvider) map[string]string {
 	ids := make(map[string]string)
-	for _, p := range n.providers {
+	for _, p := range providers {
 		ids[p.Issuer] = p.ID
 	}
 	return ids
 }
 
 // requestLog returns the access logger, or nil if request logging is disabled.
-func (n *Node) requestLog() (*slog.Logger, error) {
-	if !n.config.Log.Requests {
+func requestLog(c config.Config) (*slog.Logger, error) {
+	if !c.Log.Requests {
 		return nil, nil
 	}
-	to := n.config.Log.RequestsTo
+	to := c.Log.RequestsTo
 	if to == nil {
 		to = os.Stdout
 	}
-	return NewLogger(config.LogOptions{Level: "info", Format: n.config.Log.Format}, to)
+	return NewLogger(config.LogOptions{Level: "info", Format: c.Log.Format}, to)
 }
 
-func (n *Node) requestLimits() middleware.Limits {
-	l := n.config.Limits
+func requestLimits(c config.Config) middleware.Limits {
+	l := c.Limits
 	return middleware.Limits{
 		RequestsPerSecond: l.RequestsPerSecond, BytesPerSecond: int(l.BytesPerSecond), FailuresPerSecond: l.FailuresPerSecond,
 		PollsPerSource: l.PollsPerSource, PollsPerProject: l.PollsPerProject, UploadsPerSource: int(l.UploadsPerSource),
@@ -108,56 +131,40 @@ func observe(requests *monitor.Requests, tls bool) func(context.Context, middlew
 	}
 }
 
-// enableAPI runs n.preload, if set, and starts serving API requests.
-func (n *Node) enableAPI(ctx context.Context) (stop, error) {
-	if n.preload != nil {
-		if err := n.preload(ctx); err != nil {
-			return nil, err
-		}
-	}
-	handler := n.route(n.monitor.Trace(n.facade.Handler()))
-	n.handler.Store(&handler)
-	return n.drain, nil
-}
-
 // drain fails the readiness check, ends long polls, and gives other requests three fifths of the time left in ctx.
-func (n *Node) drain(ctx context.Context) error {
-	n.draining.Store(true)
-	n.facade.Drain()
+func (r *running) drain(ctx context.Context) error {
+	r.state.draining.Store(true)
+	r.facade.Drain()
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/5)
 		defer cancel()
 	}
-	if err := n.apiServer.Shutdown(ctx); err != nil {
+	if err := r.api.server.Shutdown(ctx); err != nil {
 		return fmt.Errorf("requests were aborted during shutdown: %w", err)
 	}
 	return nil
 }
 
-func (n *Node) openSigningKeys(context.Context) (_ stop, err error) {
-	n.snsKeys, err = snskey.New(n.control, n.keys.Sealing("sns signing"))
-	return nil, err
-}
-
-// serveBackups serves backups and restores to clients that hold the cluster's keys.
-func (n *Node) serveBackups(context.Context) (stop, error) {
-	credential, err := backup.NewCredential(n.keys)
+// newBackupHandler serves backups and restores to clients that hold the cluster's keys. It also exports the ages of the backups.
+func newBackupHandler(c *core, m *monitoring, freezer *freeze.Service, ages *backupservice.Ages) (http.Handler, error) {
+	credential, err := backup.NewCredential(c.keys)
 	if err != nil {
 		return nil, err
 	}
-	n.backupAges = backupservice.NewAges(n.control, n.tenants.registry)
+	t := c.tenants
 	service := backupservice.Service{
-		Projects: n.tenants.registry, Accounts: n.tenants.Accounts, Broker: n.broker, Keys: n.keystore, Alarms: n.alarms, Trail: n.trail,
-		Control: n.control, Ages: n.backupAges, Defaults: n.projectLimits(), CheckFits: n.usage.CheckRestoreFits, CheckVersions: n.cluster.CheckVersions,
-		Service: n.freezer, DeleteSettings: n.deleteSettings, ClusterKeys: n.keys, ClientCertificates: n.config.API.ClientCAFile != "",
+		Projects: t.registry, Accounts: t.Accounts, Broker: c.queues.broker, Keys: t.keystore, Alarms: m.alarms, Trail: c.trail,
+		Control: c.control.records, Ages: ages, Defaults: t.defaults,
+		CheckFits: c.queues.usage.CheckRestoreFits, CheckVersions: m.cluster.CheckVersions,
+		Service: freezer, DeleteSettings: t.remover.deleteSettings, ClusterKeys: c.keys, ClientCertificates: c.config.API.ClientCAFile != "",
 	}
-	n.backups = backup.NewHandler(service, credential, n.log, backup.Guard{
-		Audit: n.trail, Spend: n.keystore.Spend, Proxies: n.config.API.TrustedProxies, FailuresPerSecond: n.config.Limits.FailuresPerSecond,
+	handler := backup.NewHandler(service, credential, c.log, backup.Guard{
+		Audit: c.trail, Spend: t.keystore.Spend, Proxies: c.config.API.TrustedProxies, FailuresPerSecond: c.config.Limits.FailuresPerSecond,
 	})
-	return nil, n.monitor.BackupAges(func(ctx context.Context) map[tenancy.ProjectID]time.Duration {
-		ages, _ := n.backupAges.ByProject(ctx)
-		return ages
+	return handler, c.monitor.BackupAges(func(ctx context.Context) map[tenancy.ProjectID]time.Duration {
+		byProject, _ := ages.ByProject(ctx)
+		return byProject
 	})
 }
 

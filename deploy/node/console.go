@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"encoding/hex"
 	"fmt"
 	"net"
@@ -10,37 +9,27 @@ import (
 
 	"dms/deploy/auth"
 	"dms/deploy/config"
-	"dms/deploy/node/task"
+	"dms/deploy/keyring"
 	"dms/facade/console"
-	"dms/tenancy/auth/session"
 	"dms/tenancy/registry"
 )
 
-func (n *Node) openSessions(ctx context.Context) (stop, error) {
-	sealing := n.keys.Sealing("console session")
-	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
-		n.sessions, err = session.Open(ctx, session.Options{
-			Conn: n.controlConn, Sealing: sealing, Idle: n.config.Console.SessionIdle, TTL: n.config.Console.SessionTTL,
-		})
-		return err
-	})
-}
-
-// createConsole creates the web console without contacting the identity providers.
-func (n *Node) createConsole(context.Context) (_ stop, err error) {
-	sealing := n.keys.Sealing("console sign-in")
-	base := n.config.API.PublicURL
+// newConsole creates the web console without contacting the identity providers.
+func newConsole(c *core) (*console.Console, error) {
 	o := console.Options{
-		Sessions: n.sessions, Tokens: n.credentials, Trail: n.trail, Sealing: sealing, BaseURL: base,
-		Secure: n.config.SecureBrowsers(), Instance: n.cookieInstance(base), ProjectName: n.tenants.name, Log: n.log,
+		Sessions: c.tenants.sessions, Tokens: c.credentials, Trail: c.trail, Sealing: c.keys.Sealing("console sign-in"),
+		BaseURL: c.config.API.PublicURL, Secure: c.config.SecureBrowsers(), Instance: cookieInstance(c.config, c.keys),
+		ProjectName: c.tenants.name, Log: c.log,
 	}
-	if s := n.config.Console.AccessKeySignIn; s == "true" || s != "false" && len(n.providers) == 0 {
+	setting := c.config.Console.AccessKeySignIn
+	onlyWayIn := setting != "false" && len(c.logins.providers) == 0
+	if setting == "true" || onlyWayIn {
 		o.AccessKeys = struct {
 			*auth.Credentials
 			*registry.Registry
-		}{n.credentials, n.tenants.registry}
+		}{c.credentials, c.tenants.registry}
 	}
-	for _, p := range n.providers {
+	for _, p := range c.logins.providers {
 		if p.Console == nil {
 			continue
 		}
@@ -48,24 +37,23 @@ func (n *Node) createConsole(context.Context) (_ stop, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("identity provider %s: console: %w", p.ID, err)
 		}
-		one.Embedded = n.devIDP != nil
+		one.Embedded = c.dev.idp != nil
 		o.Providers = append(o.Providers, one)
 	}
-	n.console, err = console.New(o)
-	return nil, err
+	return console.New(o)
 }
 
 // cookieInstance distinguishes this cluster's cookies, because browsers send them to all ports of a host. It returns "" for HTTPS on port
 // 443, which is assumed to be the host's only cluster.
-func (n *Node) cookieInstance(base string) string {
-	address := n.config.API.Listen
-	if u, err := url.Parse(base); err == nil && u.Host != "" {
+func cookieInstance(c config.Config, keys *keyring.Set) string {
+	address := c.API.Listen
+	if u, err := url.Parse(c.API.PublicURL); err == nil && u.Host != "" {
 		address = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), map[string]string{"https": "443"}[u.Scheme]))
 	}
-	if _, port, err := net.SplitHostPort(address); err == nil && port == "443" && n.config.SecureBrowsers() {
+	if _, port, err := net.SplitHostPort(address); err == nil && port == "443" && c.SecureBrowsers() {
 		return ""
 	}
-	id := n.keys.ClusterID()
+	id := keys.ClusterID()
 	return hex.EncodeToString(id[:4])
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -16,10 +17,12 @@ import (
 	"dms/deploy/devidp"
 	"dms/deploy/keyring"
 	"dms/deploy/node/servers"
+	"dms/facade"
 	"dms/facade/console"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/files"
+	"dms/tenancy/registry"
 )
 
 // DevOptions configures dms dev. Listen, Admin and Data default to 127.0.0.1:8080, 127.0.0.1:9090 and ./.dms.
@@ -48,6 +51,17 @@ type Dev struct {
 	dir      string
 	provider *devidp.Provider
 	rotating sync.Once // ensures that the periodic renewal of the token file starts only once
+}
+
+// devFeatures holds the behaviour that only dms dev has. The zero value enables none of it.
+type devFeatures struct {
+	idp                 http.Handler                 // the development identity provider
+	anyCaller           *tenancy.Identity            // identity of SQS clients under --any-credentials
+	accountNumbers      map[tenancy.ProjectID]string // AWS account numbers that replace those derived from project IDs
+	simulatesEncryption bool                         // if true, queues may request encryption that the node lacks
+
+	// preload runs before the API serves requests.
+	preload func(context.Context, *registry.Registry, *facade.API) error
 }
 
 // Fixed settings of the development service.
@@ -98,14 +112,16 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 	if err != nil {
 		return nil, errors.Join(err, unlock(ctx))
 	}
-	n, err := newNode(ctx, c, set, log, variant{apiNodes: 1, newStorage: servers.StartDev, unlock: unlock})
+	n, err := newNode(ctx, c, set, log, variant{apiNodes: 1, newStorage: servers.StartDev, unlock: unlock, localURL: true})
 	if err != nil {
 		return nil, err
 	}
 	d := &Dev{Node: n, dir: dir}
-	n.preload = func(ctx context.Context) error { return d.prepareDemo(ctx, o.Definitions) }
-	n.localURL, n.simulatesEncryption = true, true
-	n.accountNumbers = map[tenancy.ProjectID]string{devProjects()[0].ID: o.Account}
+	n.dev = devFeatures{
+		accountNumbers:      map[tenancy.ProjectID]string{devProjects()[0].ID: o.Account},
+		simulatesEncryption: true,
+		preload:             o.applyDefinitions,
+	}
 	if o.AllowRemote {
 		log.WarnContext(ctx, "remote connections are allowed (--allow-remote); anyone who can connect has full access through the well-known passwords")
 	}
@@ -113,8 +129,8 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 		return nil, errors.Join(err, n.Stop(context.WithoutCancel(ctx)))
 	}
 	if o.AnyCredentials {
-		demo := d.accessKeys[0].Identity()
-		d.anyCaller = &demo
+		demo := d.logins.accessKeys[0].Identity()
+		d.dev.anyCaller = &demo
 		log.WarnContext(ctx, "SQS credentials are not verified (--any-credentials); any local process can read and delete queues")
 	}
 	return d, nil
@@ -161,7 +177,7 @@ func (d *Dev) addCredentials(log *slog.Logger) error {
 	for i, p := range projects {
 		id := fmt.Sprintf("DMSDEMOKEY%d", i+1)
 		secret := d.keys.Sealing("development access key " + id)
-		d.accessKeys = append(d.accessKeys, accesskey.Key{
+		d.logins.accessKeys = append(d.logins.accessKeys, accesskey.Key{
 			ID: id, Secret: accesskey.Secret(hex.EncodeToString(secret[0].Secret[:])),
 			Project: p.ID, ProjectName: p.Name, Roles: []tenancy.Role{tenancy.Manager},
 		})
@@ -174,8 +190,8 @@ func (d *Dev) addCredentials(log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("development identity provider: %w", err)
 	}
-	d.provider, d.devIDP = provider, provider
-	d.providers = devProviders(provider.Issuer())
+	d.provider, d.dev.idp = provider, provider
+	d.logins.providers = devProviders(provider.Issuer())
 	return nil
 }
 
@@ -225,8 +241,8 @@ func (d *Dev) WriteEnv() error {
 		{"DMS_ISSUER", d.provider.Issuer()},
 		{"DMS_PROJECT_ID", string(p[0].ID)},
 		{"DMS_PROJECT_NAME", p[0].Name},
-		{"DMS_ACCESS_KEY", d.accessKeys[0].ID},
-		{"DMS_SECRET_KEY", string(d.accessKeys[0].Secret)},
+		{"DMS_ACCESS_KEY", d.logins.accessKeys[0].ID},
+		{"DMS_SECRET_KEY", string(d.logins.accessKeys[0].Secret)},
 		{"DMS_TOKEN", tokens[0]},
 		{"DMS_TOKEN_FILE", d.tokenFile()},
 		{"DMS_ID_TOKEN_FILE", idTokenFile},
@@ -234,14 +250,14 @@ func (d *Dev) WriteEnv() error {
 		{"DMS_PASSWORD", devPassword},
 		{"DMS_PROJECT2_ID", string(p[1].ID)},
 		{"DMS_PROJECT2_NAME", p[1].Name},
-		{"DMS_ACCESS_KEY2", d.accessKeys[1].ID},
-		{"DMS_SECRET_KEY2", string(d.accessKeys[1].Secret)},
+		{"DMS_ACCESS_KEY2", d.logins.accessKeys[1].ID},
+		{"DMS_SECRET_KEY2", string(d.logins.accessKeys[1].Secret)},
 		{"DMS_TOKEN2", tokens[1]},
 		// Variables for AWS SDKs and the AWS CLI.
 		{"AWS_ENDPOINT_URL", d.URL()},
 		{"AWS_ENDPOINT_URL_STS", d.URL()}, // without this variable, the AWS SDK for Go sends a web identity token to Amazon
-		{"AWS_ACCESS_KEY_ID", d.accessKeys[0].ID},
-		{"AWS_SECRET_ACCESS_KEY", string(d.accessKeys[0].Secret)},
+		{"AWS_ACCESS_KEY_ID", d.logins.accessKeys[0].ID},
+		{"AWS_SECRET_ACCESS_KEY", string(d.logins.accessKeys[0].Secret)},
 		{"AWS_REGION", sqsRegion},
 		{"AWS_DEFAULT_REGION", sqsRegion},
 	}
@@ -269,12 +285,4 @@ func quoteShell(s string) string {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-}
-
-// keyIdentity returns the identity of an access key without verifying a secret, or the zero value if the key is unknown.
-func (n *Node) keyIdentity(id string) tenancy.Identity {
-	if key, ok := n.keystore.AccessKey(id); ok {
-		return key.Identity()
-	}
-	return tenancy.Identity{}
 }

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // startDev starts the development service in a directory, and returns it with its stop function.
@@ -286,7 +286,7 @@ func TestRunEndsWhenTheNodeFails(t *testing.T) {
 		if status := call(t, d.AdminURL()+"/readyz", ""); status != http.StatusOK {
 			t.Errorf("before the failure /readyz answers %d", status)
 		}
-		d.fail(broken)
+		d.state.fail(broken)
 		if status := call(t, d.AdminURL()+"/readyz", ""); status != http.StatusServiceUnavailable {
 			t.Errorf("after the failure /readyz answers %d", status)
 		}
@@ -303,7 +303,7 @@ func TestDevAllowsLoopbackTargetsUnlessItIsRemote(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pusher, err := (&Node{config: c}).newPusher()
+		pusher, err := newPusher(c)
 		if err != nil {
 			t.Fatal(err)
 		}

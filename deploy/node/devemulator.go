@@ -7,19 +7,22 @@ import (
 	"path/filepath"
 	"time"
 
+	"dms/facade"
 	"dms/tenancy/base/files"
 	"dms/tenancy/base/tick"
+	"dms/tenancy/registry"
 )
 
-func (d *Dev) prepareDemo(ctx context.Context, definitions *string) error {
-	if definitions == nil {
+// applyDefinitions applies o.Definitions, if there are any, to the demo project.
+func (o DevOptions) applyDefinitions(ctx context.Context, projects *registry.Registry, api *facade.API) error {
+	if o.Definitions == nil {
 		return nil
 	}
-	demo, err := d.tenants.registry.Project(devProjects()[0].ID)
+	demo, err := projects.Project(devProjects()[0].ID)
 	if err != nil {
 		return fmt.Errorf("cannot apply definitions: the demo project is unavailable: %w", err)
 	}
-	return d.facade.Preload(ctx, demo, []byte(*definitions))
+	return api.Preload(ctx, demo, []byte(*o.Definitions))
 }
 
 // isWildcard reports whether a listen address covers all interfaces, and therefore also loopback.
@@ -29,8 +32,8 @@ func isWildcard(address string) bool {
 }
 
 // urlHost replaces a wildcard host with 127.0.0.1 in dms dev, because its identity provider requires a loopback URL.
-func (n *Node) urlHost(address string) string {
-	if _, port, _ := net.SplitHostPort(address); n.localURL && isWildcard(address) {
+func (v variant) urlHost(address string) string {
+	if _, port, _ := net.SplitHostPort(address); v.localURL && isWildcard(address) {
 		return net.JoinHostPort("127.0.0.1", port)
 	}
 	return address

@@ -57,7 +57,7 @@ func TestDevAllowsWildcardAddressesOnRequest(t *testing.T) {
 		if _, _, err := (DevOptions{Listen: address, AllowRemote: true}).config(); (err == nil) != want {
 			t.Errorf("%s: got %v, want accepted = %v", address, err, want)
 		}
-		if got := (&Node{localURL: true}).urlHost(address); want && got != "127.0.0.1:9324" {
+		if got := (variant{localURL: true}).urlHost(address); want && got != "127.0.0.1:9324" {
 			t.Errorf("%s: URLs name %s", address, got)
 		}
 	}

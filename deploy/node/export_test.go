@@ -16,8 +16,9 @@ import (
 
 // ProjectStorage returns the node's broker, and a connection that bypasses it.
 func (n *Node) ProjectStorage(ctx context.Context, id tenancy.ProjectID) (*mapping.Broker, *nats.Conn, error) {
-	conn, err := n.tenants.Accounts.Connect(ctx, id)
-	return n.broker, conn, err
+	r := n.running.Load()
+	conn, err := r.tenants.Accounts.Connect(ctx, id)
+	return r.queues.broker, conn, err
 }
 
 // Services are the parts of a node that send requests to all nodes.
@@ -31,5 +32,6 @@ type Services struct {
 }
 
 func (n *Node) Services() Services {
-	return Services{n.nodes, n.control, &n.stats, &n.hibernator, n.rotation, n.repair}
+	r := n.running.Load()
+	return Services{r.control.nodes, r.control.records, r.queues.stats, r.queues.hibernator, r.rotation, r.repair}
 }

@@ -29,44 +29,35 @@ func (n *Node) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(n.background.Context, func() { cancel(errStopped) })()
-	defer context.AfterFunc(n.failure, func() { cancel(context.Cause(n.failure)) })()
+	defer context.AfterFunc(n.state.failure, func() { cancel(context.Cause(n.state.failure)) })()
 
 	n.log.Info("waiting for the cluster", "api", n.URL(), "admin", n.AdminURL())
-	_, others := n.components()
-	if err := n.start(ctx, others); err != nil {
-		return cmp.Or(context.Cause(n.failure), err)
+	if err := n.startComponents(ctx); err != nil {
+		return cmp.Or(context.Cause(n.state.failure), err)
 	}
 	n.log.Info("ready", "api", n.URL(), "admin", n.AdminURL())
 	return nil
 }
 
-// fail marks the node as not ready and reports its first failure. Further failures are only logged.
-func (n *Node) fail(err error) {
-	n.draining.Store(true)
-	n.setFailure(err)
-	select {
-	case n.failed <- err:
-	default:
-		n.log.Error("additional node failure", "err", err)
-	}
-}
-
 // Stop drains the API, closes all connections and transfers stream leadership to other nodes. If ctx ends first, the
 // error names the interrupted components. Stop may be called before or during Start, and more than once.
 func (n *Node) Stop(ctx context.Context) error {
-	n.draining.Store(true)
+	n.state.draining.Store(true)
 	n.finishPushRequests(ctx)
 	n.background.Cancel(errStopped)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.started = true
-	return errors.Join(n.stops.run(ctx), n.background.Wait())
+	return errors.Join(n.steps.undo(ctx), n.background.Wait())
 }
 
 // finishPushRequests waits for running requests to HTTP targets, for at most three quarters of the time left in ctx, while the node keeps
 // serving. A failed node does not wait, because it may be unable to record the results.
 func (n *Node) finishPushRequests(ctx context.Context) {
-	if failure := context.Cause(n.failure); n.handler.Load() == nil || n.broker == nil || failure != nil && !errors.Is(failure, membership.ErrLeft) {
+	r := n.running.Load()
+	failure := context.Cause(n.state.failure)
+	failed := failure != nil && !errors.Is(failure, membership.ErrLeft) // a retired node is healthy
+	if r == nil || failed {
 		return
 	}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -74,7 +65,7 @@ func (n *Node) finishPushRequests(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	n.broker.Node.FinishPushRequests(ctx)
+	r.queues.broker.Node.FinishPushRequests(ctx)
 }
 
 // Run starts the node, calls ready once it serves requests, and stops it when ctx ends or the node fails. After
@@ -106,13 +97,13 @@ func (n *Node) Run(ctx context.Context, ready func() error) error {
 
 // announceShutdown keeps serving for d while /readyz reports draining, and asks clients to close their connections.
 func (n *Node) announceShutdown(d time.Duration) error {
-	n.draining.Store(true)
+	n.state.draining.Store(true)
 	n.notifySystemd(daemon.SdNotifyStopping)
-	if n.handler.Load() == nil {
+	if n.running.Load() == nil {
 		return nil // the API never started, so there is nothing to drain
 	}
 	select {
-	case err := <-n.failed:
+	case err := <-n.state.failed:
 		return err
 	case <-time.After(d):
 		return nil
@@ -130,7 +121,7 @@ func (n *Node) wait(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case err := <-n.failed:
+	case err := <-n.state.failed:
 		if errors.Is(err, membership.ErrLeft) {
 			return nil // an operator retired the node
 		}

@@ -236,9 +236,9 @@ func TestRunEndsWhenTheStorageFailsWhileStarting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stuck := failingStorage{n.storage, make(chan error, 1)}
+	stuck := failingStorage{n.host.storage, make(chan error, 1)}
 	stuck.failed <- ErrStuck
-	n.storage = stuck
+	n.host.storage = stuck
 	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
 	defer cancel()
 	if err := n.Run(ctx, func() error { return errors.New("a lone node said that it is ready") }); !errors.Is(err, ErrStuck) {

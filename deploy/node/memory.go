@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"dms/deploy/memory"
@@ -21,52 +22,61 @@ const (
 
 var errMemoryPressure = errors.New("a node is close to its memory budget")
 
-func (n *Node) guardMemory(context.Context) (stop, error) {
-	budget := servers.MemoryBudget(n.config)
-	n.log.Info("memory budget", "bytes", int64(budget), "max_active_queues", servers.StreamLimit(n.config))
-	n.ledger = tenancy.NewMemoryLedger(int64(budget))
-	n.memory = memory.NewGuard(budget, n.log)
-	n.governor = memory.NewGovernor(budget, n.ledger, servers.Count(n.config), n.log)
-	n.background.Go(n.memory.Run)
-	n.background.Every(memory.GovernEvery, func(context.Context) {
-		n.governor.Step(time.Now(), n.memory.UnderPressure(), n.memory.Critical())
+// memoryControl keeps the node within its memory budget.
+type memoryControl struct {
+	ledger    *tenancy.MemoryLedger // what each project holds
+	guard     *memory.Guard         // detects pressure
+	governor  *memory.Governor      // turns pressure into throttling
+	throttled atomic.Int64          // number of sends delayed by memory pressure
+}
+
+func startMemoryControl(env *environment, telemetry *monitor.Telemetry) (*memoryControl, error) {
+	budget := servers.MemoryBudget(env.config)
+	env.log.Info("memory budget", "bytes", int64(budget), "max_active_queues", servers.StreamLimit(env.config))
+	ledger := tenancy.NewMemoryLedger(int64(budget))
+	guard := memory.NewGuard(budget, env.log)
+	governor := memory.NewGovernor(budget, ledger, servers.Count(env.config), env.log)
+	m := &memoryControl{ledger: ledger, guard: guard, governor: governor}
+	env.background.Go(guard.Run)
+	env.background.Every(memory.GovernEvery, func(context.Context) {
+		governor.Step(time.Now(), guard.UnderPressure(), guard.Critical())
 	})
-	return nil, errors.Join(
-		n.monitor.Memory(func() monitor.Memory {
+	return m, errors.Join(
+		telemetry.Memory(func() monitor.Memory {
 			return monitor.Memory{
-				Budget: int64(budget), Live: memory.Live(), Pressure: n.memory.UnderPressure(), Throttled: n.throttled.Load() + n.ledger.DelayedSends(),
+				Budget: int64(budget), Live: memory.Live(), Pressure: guard.UnderPressure(), Throttled: m.throttled.Load() + ledger.DelayedSends(),
 			}
 		}),
-		n.monitor.ProjectMemory(func() monitor.ProjectMemory {
-			return monitor.ProjectMemory{Charges: n.ledger.Charges(), Throttled: n.governor.Throttled(), ThrottlesAll: n.governor.ThrottlesAll()}
+		telemetry.ProjectMemory(func() monitor.ProjectMemory {
+			return monitor.ProjectMemory{Charges: ledger.Charges(), Throttled: governor.Throttled(), ThrottlesAll: governor.ThrottlesAll()}
 		}),
 	)
 }
 
-// chargeStreams periodically counts each project's stream replicas towards its memory use.
-func (n *Node) chargeStreams(context.Context) (stop, error) {
-	return closing(n.background.Every(countStreamsEvery, func(context.Context) {
-		n.governor.SetStreams(servers.StreamsByProject(n.storage))
-	})), nil
+// chargeStreams counts each project's stream replicas towards its memory use.
+func (h *host) chargeStreams(context.Context) {
+	h.memory.governor.SetStreams(servers.StreamsByProject(h.storage))
 }
 
 // memoryReport is what this node shares with its peers. It asks for no throttling during a catch-up, which itself causes pressure.
-func (n *Node) memoryReport() memory.Report {
-	r := n.governor.Report()
-	if n.catchingUp.Load() {
+func (h *host) memoryReport() memory.Report {
+	r := h.memory.governor.Report()
+	if h.status.catchingUp.Load() {
 		r.All, r.Throttled = false, nil
 	}
 	return r
 }
 
 // slowsAllTargets reports whether memory pressure requires slowing down message forwarding in all projects.
-func (n *Node) slowsAllTargets() bool { return n.governor.ThrottlesAll() && !n.catchingUp.Load() }
+func (h *host) slowsAllTargets() bool {
+	return h.memory.governor.ThrottlesAll() && !h.status.catchingUp.Load()
+}
 
 // admitSend delays a send while memory pressure throttles all projects, and fails after throttleFor.
-func (n *Node) admitSend(ctx context.Context) error {
-	for waited := time.Duration(0); n.governor.ThrottlesAll(); waited += throttlePoll {
+func (m *memoryControl) admitSend(ctx context.Context) error {
+	for waited := time.Duration(0); m.governor.ThrottlesAll(); waited += throttlePoll {
 		if waited == 0 {
-			n.throttled.Add(1)
+			m.throttled.Add(1)
 		}
 		if waited >= throttleFor || !tick.Sleep(ctx, throttlePoll) {
 			return errMemoryPressure

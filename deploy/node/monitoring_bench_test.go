@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -35,16 +34,19 @@ func benchService(b *testing.B) *benchFixture {
 			b.Log(err) // closing this many streams may exceed the shutdown timeout
 		}
 	})
-	_, components := d.components()
-	until := slices.IndexFunc(components, func(p component) bool { return p.name == "alarms" }) // stop before the node's own sampling starts
-	if err := d.start(b.Context(), components[:until]); err != nil {
-		b.Fatal(err)
-	}
-	samples, err := stats.OpenSamples(b.Context(), d.controlConn, d.config.Monitoring.HistoryBytes(d.maxStore))
+	defer d.steps.end()
+	c, err := startCore(b.Context(), &d.steps, d.host, d.logins, d.dev) // the node's own sampling does not start
 	if err != nil {
 		b.Fatal(err)
 	}
-	return &benchFixture{&d.stats, history.New(samples.Fine, samples.Coarse)}
+	if err := d.steps.serve("figures", c.queues.stats.ServeSamples); err != nil {
+		b.Fatal(err)
+	}
+	samples, err := stats.OpenSamples(b.Context(), c.control.conn, d.config.Monitoring.HistoryBytes(c.control.maxStore))
+	if err != nil {
+		b.Fatal(err)
+	}
+	return &benchFixture{c.queues.stats, history.New(samples.Fine, samples.Coarse)}
 }
 
 // BenchmarkFullPass measures one monitoring pass on a real single-process cluster: it samples 200 queues with three

@@ -102,7 +102,7 @@ func TestAStoppingNodeServesUntilBalancersNotice(t *testing.T) {
 			t.Fatalf("the API answers %d %s, although balancers have not noticed", status, body)
 		}
 	}
-	n.failed <- nil // ends the drain without an error
+	n.state.failed <- nil // ends the drain without an error
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
@@ -117,9 +117,10 @@ func TestReloadDuringCatchUpDoesNotReportReadiness(t *testing.T) {
 	}
 	defer systemd.Close()
 	t.Setenv("NOTIFY_SOCKET", "notify")
-	n := &Node{log: quiet()}
-	n.handler.Store(new(http.NotFoundHandler()))
-	n.catchingUp.Store(true)
+	h := &host{status: new(status)}
+	h.status.catchingUp.Store(true)
+	n := &Node{environment: &environment{log: quiet()}}
+	n.running.Store(&running{core: &core{host: h}})
 	n.reload(t.Context(), "missing.yaml", new(slog.LevelVar))
 
 	const marker = "STATUS=reloaded"

@@ -13,11 +13,12 @@ import (
 
 // reload applies the log level and access keys, and logs which other changes need a restart. Certificates reload by themselves.
 func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
-	if n.handler.Load() == nil {
+	r := n.running.Load()
+	if r == nil {
 		n.log.Warn("configuration reload ignored during startup")
 		return
 	}
-	if !n.catchingUp.Load() { // while replicas catch up, systemd must not be told that the node is ready
+	if !r.status.catchingUp.Load() { // while replicas catch up, systemd must not be told that the node is ready
 		n.notifySystemd(daemon.SdNotifyReloading)
 		defer n.notifySystemd(daemon.SdNotifyReady)
 	}
@@ -26,14 +27,7 @@ func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 		n.log.Error("configuration is invalid; keeping the previous one", "err", err)
 		return
 	}
-	keys, err := c.ReadAccessKeys()
-	if err == nil {
-		if err = n.keystore.Configure(keys); err == nil {
-			n.configured.Want(keys)
-			err = n.configured.CreatePending(ctx)
-		}
-	}
-	if err != nil {
+	if err := r.tenants.applyAccessKeys(ctx, c); err != nil {
 		n.log.Error("failed to apply the configured access keys", "err", err)
 	}
 	if wanted, err := c.Log.SlogLevel(); err == nil { // Check has already validated the level

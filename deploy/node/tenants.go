@@ -7,30 +7,95 @@ import (
 
 	"dms/deploy/auth"
 	"dms/deploy/config"
-	"dms/deploy/engine"
-	"dms/deploy/freeze"
 	"dms/deploy/maintenance"
 	"dms/deploy/node/servers"
 	"dms/deploy/node/task"
-	"dms/deploy/space"
-	"dms/deploy/upgrade"
 	"dms/facade/service/sqsqueue"
 	"dms/monitor/leader"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/audit/trail"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/keystore"
+	"dms/tenancy/auth/session"
 	"dms/tenancy/registry"
-	"dms/tenancy/storage/control"
+	"dms/tenancy/storage/kv"
 	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
 )
 
-// tenants implements store.Projects.
+// tenants holds the projects and their credentials. It implements store.Projects.
 type tenants struct {
 	*accounts.Accounts
-	registry *registry.Registry
+	registry   *registry.Registry
+	keystore   *keystore.Store
+	sessions   *session.Store
+	configured *maintenance.ConfiguredProjects
+	remover    projectRemover
+	defaults   tenancy.Limits // limits of a project that has none of its own
+}
+
+// openTenants opens the access keys, the console's sessions and the project registry. It then waits for this node's replicas, and
+// creates the projects that the configured access keys name.
+func openTenants(
+	ctx context.Context, s *sequence, h *host, plane *controlPlane, configuredKeys []accesskey.Key, numbers sqsqueue.Accounts,
+) (*tenants, error) {
+	c := h.config
+
+	s.begin("access keys")
+	keys, err := task.RetryValue(ctx, h.log, "open access keys", func(ctx context.Context) (*keystore.Store, error) {
+		return keystore.Open(ctx, keystore.Options{
+			Conn: plane.conn, Sealing: h.keys.Sealing("access key"), Configured: configuredKeys, MaxTTL: c.Tenants.AccessKeyTTL,
+			Memory: h.memory.ledger, Unreadable: h.unreadable, Log: h.log,
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.onClose(keys.Close)
+
+	s.begin("console sessions")
+	sessions, err := task.RetryValue(ctx, h.log, "open sessions", func(ctx context.Context) (*session.Store, error) {
+		return session.Open(ctx, session.Options{
+			Conn: plane.conn, Sealing: h.keys.Sealing("console session"), Idle: c.Console.SessionIdle, TTL: c.Console.SessionTTL,
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	s.begin("projects")
+	defaults := newProjectLimits(c, plane.maxStore)
+	remover := projectRemover{keys: keys, records: plane.records, members: h.members, accounts: plane.accounts}
+	projects, err := task.RetryValue(ctx, h.log, "open the list of projects", func(ctx context.Context) (*registry.Registry, error) {
+		return registry.Open(ctx, registry.Options{
+			Conn: plane.conn, Provision: plane.accounts.Provision, Remove: remover.remove, Invalidate: plane.accounts.Disconnect,
+			Defaults: defaults, AutoProvision: c.Tenants.AutoProvision,
+			Overcommit: c.Tenants.Overcommit, BoundOnly: c.Tenants.BoundOnly, AccountOf: numbers.Of,
+			TotalBytes: plane.maxStore - c.Monitoring.HistoryBytes(plane.maxStore), Unreadable: h.unreadable, Log: h.log,
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.onClose(projects.Close)
+	if err := task.Retry(ctx, h.log, "lock out version 0.1.0", projects.FenceOldNodes); err != nil { // it ignores the data format
+		return nil, err
+	}
+	if err := h.restoreAccounts(ctx, projects); err != nil {
+		return nil, err
+	}
+	h.background.Go(projects.Finish) // finish interrupted project changes in the background, because that can be slow
+	configured := &maintenance.ConfiguredProjects{Projects: projects, Limits: defaults, BoundOnly: c.Tenants.BoundOnly, Log: h.log}
+	if err := configured.Start(ctx, h.background, configuredKeys); err != nil {
+		return nil, err
+	}
+
+	return &tenants{
+		Accounts: plane.accounts, registry: projects, keystore: keys, sessions: sessions, configured: configured,
+		remover: remover, defaults: defaults,
+	}, nil
 }
 
 func (t *tenants) Project(_ context.Context, id tenancy.ProjectID) (tenancy.Project, error) {
@@ -66,163 +131,58 @@ func (t *tenants) EnablePubSub(ctx context.Context, id tenancy.ProjectID) error 
 	return err
 }
 
-// serveFreezes stops and resumes the work of projects on this node when they are frozen and unfrozen.
-func (n *Node) serveFreezes() (func(), error) {
-	n.freezer = &freeze.Service{Projects: n.tenants.registry, Broker: n.broker, Nodes: n.nodes, Tasks: n.background}
-	return n.freezer.Start()
+// keyIdentity returns the identity of an access key without verifying a secret, or the zero value if the key is unknown.
+func (t *tenants) keyIdentity(id string) tenancy.Identity {
+	if key, ok := t.keystore.AccessKey(id); ok {
+		return key.Identity()
+	}
+	return tenancy.Identity{}
 }
 
-// serveStartState tells starting nodes whether this one has tenants.start_held.
-func (n *Node) serveStartState() (func(), error) {
-	n.startHold = &freeze.StartHold{Enabled: n.config.Tenants.StartHeld, Nodes: n.nodes, Connected: n.connectedPeers}
-	return n.startHold.Serve()
-}
-
-func (n *Node) applyStartHold(ctx context.Context) (stop, error) {
-	return nil, n.startHold.Apply(ctx, n.tenants.registry)
-}
-
-// connectSystem connects to the NATS system account, which administers accounts and servers.
-func (n *Node) connectSystem(ctx context.Context) (stop, error) {
-	err := task.Retry(ctx, n.log, "connect to the system account", func(context.Context) (err error) {
-		n.system, err = n.storage.SystemConn()
-		return err
-	})
+// applyAccessKeys replaces the configured access keys with those of c, and creates the projects that they name.
+func (t *tenants) applyAccessKeys(ctx context.Context, c config.Config) error {
+	keys, err := c.ReadAccessKeys()
 	if err != nil {
-		return nil, fmt.Errorf("connect to the cluster: %w", err)
-	}
-	return closing(n.system.Close), nil
-}
-
-func (n *Node) openAccounts(ctx context.Context) (stop, error) {
-	all, err := accounts.New(accounts.Options{
-		System: n.system, Dial: n.storage.Conn, Signing: n.keys.OperatorSigning(), Master: n.keys.Master(),
-		Nodes: n.config.Members(), Members: n.members.Names, Node: n.config.Node, Log: n.log,
-	})
-	if err != nil {
-		return nil, err
-	}
-	n.tenants.Accounts = all
-	return closing(all.Close), task.Retry(ctx, n.log, "read the storage limit", func(context.Context) (err error) {
-		n.maxStore, err = n.storage.MaxStore()
-		return err
-	})
-}
-
-// connectControlAccount connects to the account that holds the service's own data. Every embedded server starts with it.
-func (n *Node) connectControlAccount(ctx context.Context) (stop, error) {
-	return n.connectControl(ctx, "connect to the control account", &n.controlConn)
-}
-
-func (n *Node) connectControl(ctx context.Context, step string, conn **nats.Conn) (stop, error) {
-	err := task.Retry(ctx, n.log, step, func(ctx context.Context) (err error) {
-		*conn, err = n.tenants.Accounts.Connect(ctx, accounts.Control)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return closing((*conn).Close), nil
-}
-
-// provisionControlAccount applies the limits of this version and configuration.
-func (n *Node) provisionControlAccount(ctx context.Context) (stop, error) {
-	return nil, task.Retry(ctx, n.log, "provision the control account", func(ctx context.Context) error {
-		return n.tenants.Accounts.Provision(ctx, servers.ControlProject(n.config, n.maxStore))
-	})
-}
-
-func (n *Node) openControl(ctx context.Context) (stop, error) {
-	err := task.Retry(ctx, n.log, "open control records", func(ctx context.Context) (err error) {
-		n.control, err = control.Open(ctx, n.controlConn)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	all := n.tenants.Accounts
-	n.nodes = &noderpc.Endpoint{Conn: n.controlConn, Name: n.config.Node, Members: n.members, Log: n.log}
-	if n.apiNodes == 1 {
-		n.nodes.Members = noderpc.Fixed{n.config.Node}
-	}
-	n.usage = space.Usage{Servers: n.storage, Disks: n.disks, Accounts: all, Nodes: n.nodes, Limit: n.maxStore}
-	n.hibernator = maintenance.Hibernator{
-		After: n.config.Queues.SleepAfter,
-		Nodes: n.nodes, Records: n.control, Servers: n.storage, Accounts: all, Tasks: n.background,
-	}
-	return nil, task.Retry(ctx, n.log, "check the data format", func(ctx context.Context) error {
-		return control.CheckFormat(ctx, n.control, upgrade.Format, engine.Version)
-	})
-}
-
-func (n *Node) openAccessKeys(ctx context.Context) (_ stop, err error) {
-	sealing := n.keys.Sealing("access key")
-	err = task.Retry(ctx, n.log, "open access keys", func(ctx context.Context) (err error) {
-		n.keystore, err = keystore.Open(ctx, keystore.Options{
-			Conn: n.controlConn, Sealing: sealing, Configured: n.accessKeys, MaxTTL: n.config.Tenants.AccessKeyTTL, Unreadable: n.unreadable, Log: n.log,
-			Memory: n.ledger,
-		})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return closing(n.keystore.Close), nil
-}
-
-func (n *Node) clusterKeys() auth.ClusterKeys {
-	return auth.ClusterKeys{Store: n.keystore, Nodes: n.nodes}
-}
-
-func (n *Node) serveKeyChanges() (func(), error) { return n.clusterKeys().Serve() }
-
-// openProjects opens the project registry, and creates the projects that the configuration names.
-func (n *Node) openProjects(ctx context.Context) (stop, error) {
-	var all *registry.Registry
-	err := task.Retry(ctx, n.log, "open the list of projects", func(ctx context.Context) (err error) {
-		all, err = registry.Open(ctx, registry.Options{
-			Conn: n.controlConn, Provision: n.tenants.Accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.Accounts.Disconnect,
-			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
-			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly, AccountOf: sqsqueue.Accounts(n.accountNumbers).Of,
-			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
-		})
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	n.tenants.registry = all
-	if err := task.Retry(ctx, n.log, "lock out version 0.1.0", all.FenceOldNodes); err != nil { // it ignores the data format
-		return closing(all.Close), err
-	}
-	if err := n.restoreAccounts(ctx, all); err != nil {
-		return closing(all.Close), err
-	}
-	n.background.Go(all.Finish) // finish interrupted project changes in the background, because that can be slow
-	n.configured = &maintenance.ConfiguredProjects{Projects: all, Limits: n.projectLimits(), BoundOnly: n.config.Tenants.BoundOnly, Log: n.log}
-	n.rotation = &maintenance.KeyRotation{Keys: n.keys, Nodes: n.nodes, Projects: all, Tasks: n.background}
-	return closing(all.Close), n.configured.Start(ctx, n.background, n.accessKeys)
-}
-
-// removeProject also deletes access keys and alarms, or a new project with the same ID would accept the keys and leak to the alarms.
-func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
-	if err := n.deleteSettings(ctx, id); err != nil {
 		return err
 	}
-	if err := n.members.Refresh(ctx); err != nil { // every current server must confirm the deletion
+	if err := t.keystore.Configure(keys); err != nil {
 		return err
 	}
-	return n.tenants.Accounts.Delete(ctx, id)
+	t.configured.Want(keys)
+	return t.configured.CreatePending(ctx)
 }
 
-func (n *Node) deleteSettings(ctx context.Context, id tenancy.ProjectID) error {
-	if err := n.keystore.DeleteAll(ctx, id); err != nil {
+func (c *core) clusterKeys() auth.ClusterKeys {
+	return auth.ClusterKeys{Store: c.tenants.keystore, Nodes: c.control.nodes}
+}
+
+// projectRemover deletes what a project has outside the registry.
+type projectRemover struct {
+	keys     *keystore.Store
+	records  *kv.Bucket // the control records, which hold the alarms
+	members  noderpc.Members
+	accounts *accounts.Accounts
+}
+
+// remove deletes a project's account. It deletes the access keys and alarms first, or a new project with the same ID would accept
+// the keys and leak to the alarms.
+func (r projectRemover) remove(ctx context.Context, id tenancy.ProjectID) error {
+	if err := r.deleteSettings(ctx, id); err != nil {
 		return err
 	}
-	return leader.DeleteAlarms(ctx, n.control, id)
+	if err := r.members.Refresh(ctx); err != nil { // every current server must confirm the deletion
+		return err
+	}
+	return r.accounts.Delete(ctx, id)
 }
 
-func (n *Node) projectLimits() tenancy.Limits { return newProjectLimits(n.config, n.maxStore) }
+// deleteSettings deletes a project's access keys and alarms.
+func (r projectRemover) deleteSettings(ctx context.Context, id tenancy.ProjectID) error {
+	if err := r.keys.DeleteAll(ctx, id); err != nil {
+		return err
+	}
+	return leader.DeleteAlarms(ctx, r.records, id)
+}
 
 func newProjectLimits(c config.Config, maxStore int64) tenancy.Limits {
 	stored := cmp.Or(int64(c.Tenants.Limits.Stored), min(tenancy.DefaultLimits().StoredBytes, maxStore/10))
@@ -233,34 +193,37 @@ func newProjectLimits(c config.Config, maxStore int64) tenancy.Limits {
 	}.WithTopics(c.Tenants.Limits.Topics, c.Tenants.Limits.SubscriptionsPerTopic)
 }
 
-func (n *Node) openTrail(context.Context) (stop, error) {
+func openTrail(s *sequence, env *environment, all *accounts.Accounts, peerConn *nats.Conn) (*trail.Trail, error) {
+	s.begin("audit trail")
 	t, err := trail.New(trail.Options{
-		Connect: n.tenants.Accounts.Connect, Nodes: n.peerConn, Secret: n.keys.Master(),
-		Node: n.config.Node, Keep: n.config.Audit.Keep, Log: n.log,
+		Connect: all.Connect, Nodes: peerConn, Secret: env.keys.Master(), Node: env.config.Node, Keep: env.config.Audit.Keep, Log: env.log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	n.trail = t
-	return func(ctx context.Context) error { t.Close(ctx); return nil }, nil
+	s.onStop(func(ctx context.Context) error {
+		t.Close(ctx)
+		return nil
+	})
+	return t, nil
 }
 
 // restoreAccounts restores the accounts that the local servers have lost, and waits for their replicas. On some file systems a power cut
 // can lose an account file, and a server with streams of that account would never become ready.
-func (n *Node) restoreAccounts(ctx context.Context, reg *registry.Registry) error {
+func (h *host) restoreAccounts(ctx context.Context, reg *registry.Registry) error {
 	tokens := make(map[string]string)
 	for _, p := range reg.Known() {
-		public, token, err := accounts.Token(servers.AccountOptions(n.config, n.keys), p)
+		public, token, err := accounts.Token(servers.AccountOptions(h.config, h.keys), p)
 		if err != nil {
 			return fmt.Errorf("restore account of project %s: %w", p.ID, err)
 		}
 		tokens[public] = token
 	}
-	err := task.Retry(ctx, n.log, "restore accounts", func(ctx context.Context) error { return n.storage.Restore(ctx, tokens) })
+	err := task.Retry(ctx, h.log, "restore accounts", func(ctx context.Context) error { return h.storage.Restore(ctx, tokens) })
 	if err != nil {
 		return fmt.Errorf("restore accounts: %w", err)
 	}
-	if err := n.awaitReplicas(ctx); err != nil {
+	if err := h.awaitReplicas(ctx); err != nil {
 		return fmt.Errorf("wait for the cluster: %w", err)
 	}
 	return nil

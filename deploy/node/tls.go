@@ -34,13 +34,6 @@ type listenerTLS struct {
 	current atomic.Pointer[tls.Config]
 }
 
-func (n *Node) watchCertificate(context.Context) (stop, error) {
-	if n.tls != nil {
-		n.background.Go(n.tls.watch)
-	}
-	return nil, nil
-}
-
 // newListenerTLS loads the TLS files. The caller runs watch to pick up later changes.
 func newListenerTLS(l config.APIListener, log *slog.Logger) (*listenerTLS, error) {
 	t := &listenerTLS{certFile: l.TLSCertFile, keyFile: l.TLSKeyFile, clientCAFile: l.ClientCAFile, log: log}

@@ -4,62 +4,80 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"dms/deploy/membership"
+	"dms/deploy/node/servers"
 	"dms/deploy/node/task"
 	"dms/deploy/upgrade"
 	"dms/tenancy/storage/control"
+	"dms/tenancy/storage/kv"
 )
 
-// excludeOlderNodes fails if a node of a release before the previous one is running.
-func (n *Node) excludeOlderNodes(ctx context.Context) (stop, error) {
-	n.migration = &upgrade.Migration{
-		Nodes: n.nodes, Records: n.control, Control: n.controlConn, Connected: n.connectedPeers,
-		Progress: func(text string) { n.progress.Set(n.log, text) },
+// startMigration makes sure that no release before the previous one is running, and then brings the control account and the
+// data format to this release. The caller finishes the migration after it has opened the project registry.
+func startMigration(ctx context.Context, s *sequence, h *host, plane *controlPlane) (*upgrade.Migration, error) {
+	migration := &upgrade.Migration{
+		Nodes: plane.nodes, Records: plane.records, Control: plane.conn, Connected: h.connectedPeers,
+		Progress: func(text string) { h.status.progress.Set(h.log, text) },
 	}
-	end, err := n.migration.Serve()
-	if err != nil {
+	if err := s.serve("older nodes", migration.Serve); err != nil {
 		return nil, err
 	}
-	defer n.progress.Clear()
-	if err = n.migration.AwaitPeers(ctx); errors.Is(err, upgrade.ErrOlderNode) {
-		if failed := membership.Withdraw(ctx, n.nodes, n.control, n.system); failed != nil {
-			err = fmt.Errorf(`%w, but this node may count towards the quorum: run "dms node remove %s" if it is new (%v)`, err, n.config.Node, failed)
-		}
+	if err := excludeOlderNodes(ctx, h, plane, migration); err != nil {
+		return nil, err
 	}
-	return closing(end), err
+
+	s.begin("own account limits")
+	if err := provisionControlAccount(ctx, h.environment, plane); err != nil {
+		return nil, err
+	}
+
+	s.begin("data format")
+	if err := raiseFormat(ctx, h.log, plane.records); err != nil {
+		return nil, err
+	}
+	return migration, nil
 }
 
-// raiseFormat cannot be undone: releases 0.2.0 to 0.5.0 then refuse to start.
-func (n *Node) raiseFormat(ctx context.Context) (stop, error) {
-	return nil, task.Retry(ctx, n.log, "raise the data format", func(ctx context.Context) error {
-		before, err := control.Format(ctx, n.control)
-		if err != nil || before >= upgrade.Format {
-			return err
-		}
-		n.log.InfoContext(ctx, "raising the data format; versions before 0.6.0 cannot start afterwards", "from", before, "to", upgrade.Format)
-		return control.RaiseFormat(ctx, n.control, upgrade.Format)
+// excludeOlderNodes fails if a node of a release before the previous one is running. A new node then withdraws from the cluster,
+// because its embedded server has already joined and would count towards the quorum.
+func excludeOlderNodes(ctx context.Context, h *host, plane *controlPlane, migration *upgrade.Migration) error {
+	defer h.status.progress.Clear()
+	err := migration.AwaitPeers(ctx)
+	if !errors.Is(err, upgrade.ErrOlderNode) {
+		return err
+	}
+	failed := membership.Withdraw(ctx, plane.nodes, plane.records, plane.system)
+	if failed != nil {
+		return fmt.Errorf(`%w, but this node may count towards the quorum: run "dms node remove %s" if it is new (%v)`, err, h.config.Node, failed)
+	}
+	return err
+}
+
+// provisionControlAccount applies the limits of this version and configuration.
+func provisionControlAccount(ctx context.Context, env *environment, plane *controlPlane) error {
+	return task.Retry(ctx, env.log, "provision the control account", func(ctx context.Context) error {
+		return plane.accounts.Provision(ctx, servers.ControlProject(env.config, plane.maxStore))
 	})
 }
 
-// finishMigration must run before the node serves any consumer group.
-func (n *Node) finishMigration(ctx context.Context) (stop, error) {
-	return nil, task.Retry(ctx, n.log, "complete the migration", n.migration.Finish)
-}
-
-// connectedPeers returns the names of the embedded servers that have a route to this node.
-func (n *Node) connectedPeers() (names []string) {
-	for _, m := range n.storage.Servers() {
-		peers, _ := m.Neighbours()
-		names = append(names, peers...)
-	}
-	return names
+// raiseFormat cannot be undone: releases 0.2.0 to 0.5.0 then refuse to start.
+func raiseFormat(ctx context.Context, log *slog.Logger, records *kv.Bucket) error {
+	return task.Retry(ctx, log, "raise the data format", func(ctx context.Context) error {
+		before, err := control.Format(ctx, records)
+		if err != nil || before >= upgrade.Format {
+			return err
+		}
+		log.InfoContext(ctx, "raising the data format; versions before 0.6.0 cannot start afterwards", "from", before, "to", upgrade.Format)
+		return control.RaiseFormat(ctx, records, upgrade.Format)
+	})
 }
 
 // checkPeerVersion fails the node if it meets an older release, such as one that was partitioned during the migration. That
 // node may misread the data, so this one does not add to its quorum.
-func (n *Node) checkPeerVersion(node, version string) {
-	if err := upgrade.CheckPeer(node, version); err != nil && n.failure.Err() == nil {
-		n.fail(err)
+func (r *runState) checkPeerVersion(node, version string) {
+	if err := upgrade.CheckPeer(node, version); err != nil && r.failure.Err() == nil {
+		r.fail(err)
 	}
 }

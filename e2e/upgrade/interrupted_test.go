@@ -19,9 +19,9 @@ import (
 
 // migrationSteps are the places before each write of the migration from format 1, in order. Later formats need a subset of them.
 var migrationSteps = []struct{ file, place string }{
-	{"deploy/node/tenants.go", `return nil, task.Retry(ctx, n.log, "provision the control account"`},
+	{"deploy/node/upgrade.go", `return task.Retry(ctx, env.log, "provision the control account"`},
 	{"deploy/node/upgrade.go", `return control.RaiseFormat(`},
-	{"deploy/node/tenants.go", `if err := task.Retry(ctx, n.log, "lock out version 0.1.0"`},
+	{"deploy/node/tenants.go", `if err := task.Retry(ctx, h.log, "lock out version 0.1.0"`},
 	{"deploy/upgrade/migration.go", `if _, err := m.Records.Put(`},
 	{"mapping/migrate/groups.go", `err = journal.Seed(`},
 	{"mapping/migrate/groups.go", `err = deleteConsumer(ctx, p, schema.StreamName(id), name)`},

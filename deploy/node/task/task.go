@@ -130,6 +130,16 @@ func Retry(ctx context.Context, log *slog.Logger, what string, step func(context
 	}
 }
 
+// RetryValue is Retry for a step that returns a value.
+func RetryValue[T any](ctx context.Context, log *slog.Logger, what string, step func(context.Context) (T, error)) (T, error) {
+	var value T
+	err := Retry(ctx, log, what, func(ctx context.Context) (err error) {
+		value, err = step(ctx)
+		return err
+	})
+	return value, err
+}
+
 // Transient reports whether an error means that there is no quorum at the moment, or that the local server is restarting.
 func Transient(err error) bool {
 	return errors.Is(err, engine.ErrStopped) || jsclient.IsRetryable(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)

@@ -16,8 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/tenancy/base/tick"
-
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -27,27 +25,30 @@ func TestSlowStartupLogsTheComponent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	taking := func(d time.Duration) func(context.Context) (stop, error) {
-		return func(ctx context.Context) (stop, error) { tick.Sleep(ctx, d); return nil, nil }
-	}
 	synctest.Test(t, func(t *testing.T) {
-		n := &Node{log: slog.New(slog.NewTextHandler(log, nil))}
-		if err := n.start(t.Context(), []component{{"quick", taking(slowStartAfter / 2)}, {"slow", taking(2 * slowStartAfter)}}); err != nil {
-			t.Fatal(err)
-		}
+		s := sequence{log: slog.New(slog.NewTextHandler(log, nil))}
+		s.begin("quick")
+		time.Sleep(slowStartAfter / 2)
+		s.begin("slow")
+		time.Sleep(2 * slowStartAfter)
+		s.begin("quick at the end")
+		s.end()
+		time.Sleep(2 * slowStartAfter)
 	})
 	logged, err := os.ReadFile(log.Name())
-	if err != nil || !strings.Contains(string(logged), "part=slow") || strings.Contains(string(logged), "part=quick") {
+	if err != nil || !strings.Contains(string(logged), "part=slow") || strings.Contains(string(logged), "quick") {
 		t.Errorf("the log says %q, %v, want it to name the slow part only", logged, err)
 	}
 }
 
 func TestTeardownRunsEveryStepOnceAndBackwards(t *testing.T) {
 	var ran []string
-	td := teardown{log: slog.New(slog.DiscardHandler)}
+	s := sequence{log: slog.New(slog.DiscardHandler)}
 	broken := errors.New("stuck")
 	for _, name := range []string{"first", "second", "third"} {
-		td.add(name, func(context.Context) error {
+		s.begin("nothing to undo")
+		s.begin(name)
+		s.onStop(func(context.Context) error {
 			ran = append(ran, name)
 			if name == "second" {
 				return broken
@@ -55,14 +56,15 @@ func TestTeardownRunsEveryStepOnceAndBackwards(t *testing.T) {
 			return nil
 		})
 	}
-	err := td.run(t.Context())
+	s.end()
+	err := s.undo(t.Context())
 	if diff := cmp.Diff([]string{"third", "second", "first"}, ran); diff != "" {
 		t.Errorf("order (-want +got):\n%s", diff)
 	}
 	if !errors.Is(err, broken) || err.Error() != "stop second: stuck" {
 		t.Errorf("error is %v, want the failed step by name", err)
 	}
-	if err := td.run(t.Context()); err != nil || len(ran) != 3 {
+	if err := s.undo(t.Context()); err != nil || len(ran) != 3 {
 		t.Errorf("a second run answered %v after %q", err, ran)
 	}
 }
