@@ -2979,9 +2979,10 @@ paths:
       summary: Cancel a delayed message
       description: |
         Needs the permission to send. After 204 the message is never delivered, and a repeated request gets
-        204 for 24 hours. 409 means that the message is not delayed any more, and 404 that the queue lacks
-        a message that would not be due yet. After a 5xx response, repeat the request. A message that waits
-        for a FIFO queue's own delay is already in the queue, and does not count as delayed.
+        204 for 24 hours. 409 means that nothing was cancelled: the message is already due, or was purged, or
+        the queue never had it. A missing message gets 404 only if it has a delay above 15 minutes and would
+        not be due yet. After a 5xx response, repeat the request. A message that waits for a FIFO queue's own
+        delay is already in the queue, and does not count as delayed.
       responses:
         "204": {$ref: '#/components/responses/Done'}
         "400": {$ref: '#/components/responses/BadRequest'}
@@ -4764,7 +4765,7 @@ components:
           schema:
             $ref: '#/components/schemas/Error'
     TooLate:
-      description: The message is not cancelled, because it is not delayed any more.
+      description: Nothing was cancelled, because the message is already due, or was purged, or the queue never had it.
       headers:
         X-Request-Id:
           $ref: '#/components/headers/RequestID'

@@ -25,8 +25,6 @@ const (
 	sendSkew = 250 * time.Millisecond
 	// nearMessages and nearBytes limit a read of the messages that follow one of a run.
 	nearMessages, nearBytes = 128, 128 << 10
-	// readAhead exceeds how long before its due time a mover reads a message.
-	readAhead = 2 * time.Hour
 	// conflictPause is about one write: JetStream checks one tombstone for each seal at a time.
 	conflictPause = 2 * time.Millisecond
 )
@@ -132,9 +130,6 @@ func cancel(ctx context.Context, p *store.Project, m jsclient.Message) error {
 	d, err := schema.NewDueMessage(m)
 	if err != nil {
 		return err
-	}
-	if check := p.Host.CheckVersions; check != nil && time.Until(d.Due) < readAhead && check(ctx) != nil { // 0.7.0 ignores tombstones
-		return errcode.Errorf(errcode.Unavailable, "a message that is due within 2h cannot be cancelled while the cluster is being upgraded")
 	}
 	s := StorageOf(p)
 	for !d.Cancelled && time.Now().Before(d.Due) {

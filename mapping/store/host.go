@@ -98,8 +98,6 @@ type Environment struct {
 	Unreadable *stored.Unreadable
 	// AccountOf returns the AWS account number of a project. If it is nil, access policies are not enforced.
 	AccountOf func(tenancy.ProjectID) string
-	// CheckVersions, if set, fails while a node runs another release.
-	CheckVersions func(context.Context) error
 	// Denied, if set, counts the deliveries to targets that an access policy has denied. It must not block.
 	Denied func(action string, n int)
 }
