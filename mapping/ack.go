@@ -184,7 +184,10 @@ func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRe
 func settlementOf(run []*ackEntry) []coordinator.Delivery {
 	all := make([]coordinator.Delivery, len(run))
 	for i, e := range run {
-		all[i] = coordinator.Delivery{Batch: e.Batch[:], Index: int(e.Index), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
+		all[i] = coordinator.Delivery{
+			Batch: coordinator.BatchIDOf(e.Batch), Index: int(e.Index), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(),
+			Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason,
+		}
 	}
 	return all
 }

@@ -68,6 +68,7 @@ func (b *Broker) receive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	})
 }
 
+// idle waits as long as a poll that finds no messages.
 func (s *session) idle(ctx context.Context, req domain.Receive) error {
 	select {
 	case <-time.After(req.Wait):
@@ -79,61 +80,86 @@ func (s *session) idle(ctx context.Context, req domain.Receive) error {
 	return nil
 }
 
+// consume polls the queue's coordinator until it responds with a batch, or the request's wait has elapsed. It repeats the poll
+// for the three reasons below; coordinator.Call hides failovers and lost responses.
 func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
-	batch := coordinator.RandomBatch()
-	want := coordinator.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Limit: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
-	want.ReleaseOnTimeout = req.ReleaseOnTimeout
-	if req.Attempt != "" {
-		caller, _ := tenancy.FromContext(ctx) // its issuer and subject outlast its credentials
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", caller.Issuer, caller.Subject, req.Attempt))
-		want.Attempt = binary.BigEndian.Uint64(sum[:])
-	}
+	batch := coordinator.Batch{Group: ref.Group, Kind: req.Kind, Batch: coordinator.NewBatchID()}
 	for {
-		if req.Kind == domain.Dead {
-			if _, err := s.store.Group(ctx, q, ref.Group); err != nil { // it may have been deleted while the poll waited
-				return domain.Batch{}, err
-			}
-		} else {
-			g, err := s.lockTagFilter(ctx, q, ref.Group, req.MessageTags, req.Match)
-			if err != nil {
-				return domain.Batch{}, err
-			}
-			if want.MessageTags = (groupstate.MessageTags{Chosen: 2 * g.Freed}); g.Used {
-				want.MessageTags = groupstate.MessageTags{Chosen: 2*g.Freed + 1, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
-			}
-			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
-			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Routing().Delivery, g.Revision, req.IgnorePolicy
+		request, err := s.pollRequest(ctx, q, batch, req, end)
+		if err != nil {
+			return domain.Batch{}, err
 		}
-		want.Wait = max(time.Until(end), 0)
-		got, err := s.await(ctx, q, want, req)
-		if errors.Is(err, idle.ErrHibernated) {
-			if retry, err := s.awaitResume(ctx, q, ref, req, end); err != nil || !retry {
+		got, err := s.pollOnce(ctx, q, request, req.Until)
+		switch {
+		case errors.Is(err, idle.ErrHibernated): // there is no coordinator to wait at, so the poll waits here
+			retry, err := s.awaitResume(ctx, q, ref, req, end)
+			if err != nil || !retry {
 				return domain.Batch{}, err
 			}
-			continue
-		}
-		if errors.Is(err, coordinator.ErrMoved) {
+		case errors.Is(err, coordinator.ErrMoved): // a seek has outdated this node's copy of the group's record
 			q.Invalidate()
-			if tick.Sleep(ctx, jsclient.FirstPause/4) {
-				continue
+			if !tick.Sleep(ctx, jsclient.FirstPause/4) {
+				return domain.Batch{}, err
 			}
-		}
-		if err == nil && got.Late { // the visibility timeout has already expired, so the receipt handles would be rejected
-			late := want
-			late.Batch = slices.Clone(want.Batch) // the next attempt overwrites the batch ID
-			s.cancelPoll(q, late)
+		case err != nil:
+			return domain.Batch{}, err
+		case got.Late: // the visibility timeout has already expired, so the receipt handles would be rejected
+			s.cancelPoll(q, batch)
 			if time.Now().After(end) {
 				return domain.Batch{}, nil
 			}
-			batch = coordinator.RandomBatch()
-			continue
+			batch.Batch = coordinator.NewBatchID()
+		case len(got.Messages) == 0:
+			return domain.Batch{}, nil
+		default:
+			return s.makeBatch(q, ref, got, batch, req), nil
 		}
-		if err != nil || len(got.Messages) == 0 {
-			return domain.Batch{}, err
-		}
-		return s.makeBatch(q, ref, got, batch, req), nil
 	}
+}
+
+// pollRequest returns the request for one poll that waits until end. It has the group's current record, and may lock its tag filter.
+func (s *session) pollRequest(ctx context.Context, q *store.Queue, batch coordinator.Batch, req domain.Receive, end time.Time) (coordinator.ConsumeRequest, error) {
+	request := coordinator.ConsumeRequest{
+		Group: batch.Group, Kind: batch.Kind, Batch: batch.Batch,
+		Limit: req.Max, AckWait: req.AckWait, ReleaseOnTimeout: req.ReleaseOnTimeout, Attempt: attemptHash(ctx, req.Attempt),
+	}
+	if req.Kind == domain.Dead {
+		if _, err := s.store.Group(ctx, q, batch.Group); err != nil { // it may have been deleted while an earlier poll waited
+			return coordinator.ConsumeRequest{}, err
+		}
+	} else {
+		g, err := s.lockTagFilter(ctx, q, batch.Group, req.MessageTags, req.Match)
+		if err != nil {
+			return coordinator.ConsumeRequest{}, err
+		}
+		request.TagFilter = tagFilterOf(g)
+		request.Redriven, request.SQS = g.Redriven, g.SQS
+		request.Start, request.Since = g.Start, g.Since
+		request.Filter, request.Delivery, request.Revision = g.Filter, g.Routing().Delivery, g.Revision
+		request.IgnorePolicy = req.IgnorePolicy
+	}
+	request.Wait = max(time.Until(end), 0)
+	return request, nil
+}
+
+// tagFilterOf returns a group's tag filter. It has no tags while it is open, although the record may still list the earlier ones.
+func tagFilterOf(g schema.Group) groupstate.TagFilter {
+	filter := groupstate.TagFilter{Revision: groupstate.TagRevisionOf(g.Freed, g.Used)}
+	if g.Used {
+		filter.Tags, filter.All = g.MessageTags, g.Match == domain.AllTags
+	}
+	return filter
+}
+
+// attemptHash identifies the receives of one caller that have the same attempt ID, and so get the same batch. It is 0 without an ID.
+func attemptHash(ctx context.Context, attempt string) uint64 {
+	if attempt == "" {
+		return 0
+	}
+	caller, _ := tenancy.FromContext(ctx) // its issuer and subject outlast its credentials
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %s", caller.Issuer, caller.Subject, attempt))
+	return binary.BigEndian.Uint64(sum[:])
 }
 
 var errEmptyPoll = errors.New("the poll ended without messages")
@@ -160,29 +186,31 @@ func endPollAt(ctx context.Context, until <-chan struct{}, cancel context.Cancel
 	}
 }
 
-// await polls the coordinator, and requeues the messages if the caller cancels. Without a known stream it returns idle.ErrHibernated.
-func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.LeasedBatch, error) {
+// pollOnce sends one poll to the coordinator. If ctx ends, until is closed or the node stops first, it cancels the poll, which requeues
+// any messages that it has leased. It returns idle.ErrHibernated if the queue has no known stream.
+func (s *session) pollOnce(ctx context.Context, q *store.Queue, request coordinator.ConsumeRequest, until <-chan struct{}) (coordinator.LeasedBatch, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Hibernated() {
 		return coordinator.LeasedBatch{}, idle.ErrHibernated
 	}
 	ctx, cancel := context.WithCancelCause(idle.Passive(ctx))
 	defer cancel(nil)
-	defer context.AfterFunc(s.store.Base, func() { cancel(coordinator.ErrStopping) })()
-	endPollAt(ctx, req.Until, cancel)
-	got, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodReceive, want)
+	stopWatching := context.AfterFunc(s.store.Base, func() { cancel(coordinator.ErrStopping) })
+	defer stopWatching()
+	endPollAt(ctx, until, cancel)
+	got, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodReceive, request)
 	if ctx.Err() == nil {
 		return got, err
 	}
-	s.cancelPoll(q, want)
+	s.cancelPoll(q, coordinator.Batch{Group: request.Group, Kind: request.Kind, Batch: request.Batch})
 	return coordinator.LeasedBatch{}, emptyPollError(ctx)
 }
 
 // cancelPoll makes the coordinator cancel a poll or requeue its messages, in the background.
-func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
+func (s *session) cancelPoll(q *store.Queue, batch coordinator.Batch) {
 	s.store.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.store.Base), jsclient.FailoverTimeout)
 		defer cancel()
-		_, err := coordinator.Call(idle.Passive(ctx), s.coordinators, q, coordinator.MethodCancel, coordinator.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
+		_, err := coordinator.Call(idle.Passive(ctx), s.coordinators, q, coordinator.MethodCancel, batch)
 		if err != nil && !errors.Is(err, idle.ErrHibernated) {
 			s.store.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", store.ErrAttr(err))
 		}
@@ -190,15 +218,19 @@ func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
 }
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
-func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator.LeasedBatch, batch [16]byte, req domain.Receive) domain.Batch {
+func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator.LeasedBatch, batch coordinator.Batch, req domain.Receive) domain.Batch {
 	r := schema.Receipt{
-		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Node.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
+		Ref: ref, Kind: got.Kind, Batch: batch.Batch.Bytes(), Size: byte(len(got.Messages)),
+		Node: s.b.Node.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
 	seal := s.b.sealer.Seal
 	if got.Origin.Batch != 0 {
-		// Every response to the attempt has the same handles. A retry moves the deadline, so only the coordinator checks it.
-		r.Batch, r.Node, r.Deadline, seal = [16]byte{}, [8]byte{}, time.UnixMilli(got.Origin.At).Add(domain.MaxHold), s.b.sealer.SealRepeatably
+		// Every response to the attempt has the same handles, so they hold nothing that differs between its polls.
+		// A retry moves the deadline, so only the coordinator checks it.
+		r.Batch, r.Node = [16]byte{}, [8]byte{}
 		binary.BigEndian.PutUint64(r.Batch[:], got.Origin.Batch)
+		r.Deadline = time.UnixMilli(got.Origin.At).Add(domain.MaxHold)
+		seal = s.b.sealer.SealRepeatably
 	}
 	q.Restored.Load().Stamp(&r)
 	out := domain.Batch{ID: r.BatchKey(), Deliveries: make([]domain.Delivery, len(got.Messages))}
@@ -206,30 +238,36 @@ func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator
 		r.Index, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)
 		out.Deliveries[i] = domain.Delivery{Payload: m.Found.Payload, Handle: seal(r), Trace: schema.TraceOf(m.Found)}
 		if req.Meta {
-			meta := &domain.Meta{ID: schema.IDOf(m.Found), Sequence: m.Seq, Sent: schema.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
-			past := schema.LineageOf(m.Found)
-			meta.Accepted, meta.FormerIDs, meta.Sender = past.Accepted, past.FormerIDs, past.Sender
-			if got.Kind == domain.Live {
-				var before int
-				meta.DeadFrom, before = schema.FailedElsewhere(m.Found)
-				if meta.Deliveries += before; meta.DeadFrom != "" {
-					meta.First = cmp.Or(schema.FirstReceived(m.Found), meta.First)
-				}
-			}
-			if got.Kind == domain.Redriven { // report the original queue sequence, which the peek and skip APIs expect
-				meta.Sequence = cmp.Or(browse.SourceOfRedriven(m.Found), m.Seq)
-			}
-			if got.Kind == domain.Dead {
-				meta.MessageTags = schema.TagsOf(m.Found.Payload)
-			}
-			out.Deliveries[i].Meta = meta
+			out.Deliveries[i].Meta = deliveryMeta(got.Kind, m.Delivery, m.Found)
 		}
 	}
-	back := coordinator.Batch{Group: ref.Group, Kind: req.Kind, Batch: batch[:]}
-	forget := s.coordinators.ConfirmDeliveryLater(q, back, req.AckWait)
+	cancelConfirmation := s.coordinators.ConfirmDeliveryLater(q, batch, req.AckWait)
 	out.Return = func() {
-		forget()
-		s.cancelPoll(q, coordinator.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})
+		cancelConfirmation()
+		s.cancelPoll(q, batch)
 	}
 	return out
+}
+
+// deliveryMeta returns the system attributes of a delivered message.
+func deliveryMeta(kind domain.Kind, d groupstate.Delivery, m jsclient.Message) *domain.Meta {
+	past := schema.LineageOf(m)
+	meta := &domain.Meta{
+		ID: schema.IDOf(m), Sequence: d.Seq, Sent: schema.OriginOf(m), Deliveries: d.Failures + 1, First: time.UnixMilli(d.First),
+		Accepted: past.Accepted, FormerIDs: past.FormerIDs, Sender: past.Sender,
+	}
+	switch kind {
+	case domain.Live: // a message in a dead-letter queue continues the history that it had in its source queue
+		var earlierDeliveries int
+		meta.DeadFrom, earlierDeliveries = schema.FailedElsewhere(m)
+		meta.Deliveries += earlierDeliveries
+		if meta.DeadFrom != "" {
+			meta.First = cmp.Or(schema.FirstReceived(m), meta.First)
+		}
+	case domain.Redriven: // report the original queue sequence, which the peek and skip APIs expect
+		meta.Sequence = cmp.Or(browse.SourceOfRedriven(m), d.Seq)
+	case domain.Dead:
+		meta.MessageTags = schema.TagsOf(m.Payload)
+	}
+	return meta
 }

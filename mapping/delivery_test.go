@@ -87,9 +87,9 @@ func TestDeliveryPolicy(t *testing.T) {
 
 			ps.restart()
 			s, q = ps.open(g.QueueRef)
-			batch := coordinator.RandomBatch()
-			stale := coordinator.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, AckWait: time.Minute, Revision: 1}
-			stale.MessageTags.Chosen = 1
+			batch := coordinator.NewBatchID()
+			stale := coordinator.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch, Limit: 1, AckWait: time.Minute, Revision: 1}
+			stale.TagFilter.Revision = 1
 			if granted, err := coordinator.Call(t.Context(), s.coordinators, q, coordinator.MethodReceive, stale); err != nil || len(granted.Messages) > 0 {
 				t.Fatalf("a node with an outdated record received %+v, %v", granted, err)
 			}

@@ -25,10 +25,10 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := coordinator.RandomBatch()
+	batch := coordinator.NewBatchID()
 	// Lease this message directly, so that its receipt by a client is never confirmed.
 	got, err := coordinator.Call(t.Context(), s.coordinators, q, coordinator.MethodReceive, coordinator.ConsumeRequest{
-		Group: group.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, MessageTags: groupstate.MessageTags{Chosen: 1},
+		Group: group.Group, Kind: domain.Live, Batch: batch, Limit: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, TagFilter: groupstate.TagFilter{Revision: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("%d messages came, %v", len(got.Messages), err)

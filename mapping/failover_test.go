@@ -85,8 +85,8 @@ func TestRetriedPollGetsTheSameMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := coordinator.RandomBatch()
-	want := coordinator.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: 5 * time.Second, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1}}
+	batch := coordinator.NewBatchID()
+	want := coordinator.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch, Limit: 1, Wait: 5 * time.Second, AckWait: time.Minute, TagFilter: groupstate.TagFilter{Revision: 1}}
 	for range 2 {
 		got, err := coordinator.Call(t.Context(), s.coordinators, q, coordinator.MethodReceive, want)
 		if err != nil || len(got.Messages) != 1 || got.Messages[0].Seq != 1 {

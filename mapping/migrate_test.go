@@ -43,7 +43,7 @@ func TestConsumersAndCursorsAreImported(t *testing.T) {
 		queue, group := f.queue, f.group
 		send(t, f.b, queue, "dead", "a", "b", "c", "d", "e")
 		s, _ := f.opened(t)
-		batch := coordinator.RandomBatch()
+		batch := coordinator.NewBatchID().Bytes()
 		if mode == domain.Normal {
 			createLegacyConsumer(t, s, group)
 		} else {

@@ -5,6 +5,7 @@ import (
 
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -140,7 +141,9 @@ func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRe
 	if err != nil {
 		return err
 	}
-	_, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: seq, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	move := coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: seq, Skip: purge}
+	move.TagRevision = groupstate.TagRevisionOf(r.Find(ref.Group).Freed, false)
+	_, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, move)
 	return err
 }
 

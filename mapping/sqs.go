@@ -193,7 +193,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 			w := coordinator.UseRequest{Group: ref.Group, Kind: kind}
 			for _, e := range run {
 				u := uses[e.index]
-				w.All = append(w.All, coordinator.Use{Batch: e.Batch[:], Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
+				w.All = append(w.All, coordinator.Use{Batch: coordinator.BatchIDOf(e.Batch), Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
 			}
 			out, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodApplyHandles, w)
 			repeated += out.Repeated

@@ -25,7 +25,7 @@ func crashes() []overlay.Change {
 		at(`Unlucky("send-between")`, "mapping/store/storeeach.go", "		o.Last = s.put(o)\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
 		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n	for i, o := range out {\n"),
-		at(`Unlucky("receive")`, "mapping/consume.go", "	back := coordinator.Batch{"),
+		at(`Unlucky("receive")`, "mapping/consume.go", "	cancelConfirmation := s.coordinators.ConfirmDeliveryLater("),
 		at(`Unlucky("ack")`, "mapping/ack.go", "	if each {\n		return 0, nil\n"),
 		at(`Now("dead")`, "mapping/coordinator/deadletters.go", "		backoff.Reset()\n		for i, d := range exhausted {\n"),
 	}

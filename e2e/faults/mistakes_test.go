@@ -30,7 +30,7 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(coordinator.ClocksApart))",
 			`!planted.Now("handle-unchecked") &&`),
 		overlay.Before("mapping/coordinator/settle.go", "	if o.Until <= requested.UnixMilli() {\n",
-			`if planted.Now("handle-unchecked") { return buf.Fate(batchNumber(o.Batch), o.Seq) == groupstate.Held, accepted }`),
+			`if planted.Now("handle-unchecked") { return buf.Fate(o.Batch.number(), o.Seq) == groupstate.Held, accepted }`),
 		// All projects share the first one's account.
 		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, coordinator.ErrStopping\n",
 			`if planted.Now("tenant-shared") { for shared := range b.sessions { id = shared } }`),

@@ -25,8 +25,8 @@ type deliveryConfirmer struct {
 
 	// mu guards the fields below.
 	mu      sync.Mutex
-	all     map[string]pendingConfirmation // by batch ID
-	running bool                           // confirmLoop is running
+	all     map[BatchID]pendingConfirmation
+	running bool // confirmLoop is running
 }
 
 type pendingConfirmation struct {
@@ -38,11 +38,11 @@ type pendingConfirmation struct {
 // ConfirmDeliveryLater confirms to the coordinator within about a second, unless cancelled, that a batch has reached its client.
 func (m *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
 	c, after := &m.confirmer, min(confirmAfter, ackWait/4)
-	id := string(b.Batch)
+	id := b.Batch
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.all == nil {
-		c.all = make(map[string]pendingConfirmation)
+		c.all = make(map[BatchID]pendingConfirmation)
 	}
 	c.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
 	if !c.running {
@@ -127,7 +127,7 @@ func (c *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range all {
-		delete(c.all, string(b.Batch))
+		delete(c.all, b.Batch)
 	}
 }
 
@@ -149,7 +149,7 @@ func (c *Coordinator) confirmDelivery(all []Batch, respond func(struct{}, error)
 func (c *Coordinator) confirmBatchDelivery(b Batch) (changed bool) {
 	g := c.group(b.Group)
 	for _, buf := range g.buffers {
-		if buf.DeliveryConfirmed(batchNumber(b.Batch), reasonExpired) {
+		if buf.DeliveryConfirmed(b.Batch.number(), reasonExpired) {
 			changed = true
 			c.recordChange(buf)
 			g.startDeadLettering(buf)

@@ -168,7 +168,7 @@ func (c *Coordinator) open(ctx context.Context, last journal.Page, seq uint64) e
 }
 
 func newCoordinator(m *Manager, q *store.Queue) *Coordinator {
-	id := RandomBatch()
+	id := NewBatchID().Bytes()
 	c := &Coordinator{
 		manager: m, node: m.node, store: m.Store, Queue: q,
 		journal:     journal.NewWriter(m.Store, q.Ref.Queue, m.node.Name(), hex.EncodeToString(id[:4])),

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -177,9 +176,9 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	c.mu.Unlock()
 	wantAtLimit := func(when string, want bool) {
 		t.Helper()
-		batch := RandomBatch()
+		batch := NewBatchID()
 		_, err := Call(t.Context(), b.Manager, b.q, MethodReceive, ConsumeRequest{
-			Group: a.group, Kind: domain.Live, Batch: batch[:], Limit: 1, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
+			Group: a.group, Kind: domain.Live, Batch: batch, Limit: 1, AckWait: time.Minute, TagFilter: groupstate.TagFilter{Revision: 1},
 		})
 		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
 			t.Errorf("%s: the poll ends with %v", when, err)
@@ -187,7 +186,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	}
 	use := func(u Use) {
 		t.Helper()
-		u.Batch = binary.BigEndian.AppendUint64(nil, 1)
+		u.Batch = BatchIDOf([16]byte{7: 1})
 		if out, err := Call(t.Context(), a.Manager, a.q, MethodApplyHandles, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{u}}); err != nil || out.Rejected[0] != accepted {
 			t.Fatal(out, err)
 		}
@@ -242,7 +241,7 @@ func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
 	c.mu.Unlock()
 	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
 		out, err := Call(t.Context(), a.Manager, a.q, MethodExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
-			{Batch: []byte{7: 7}, Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},
+			{Batch: BatchIDOf([16]byte{7: 7}), Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},
 		}})
 		if err != nil || (out.Rejected[0].Error() == nil) != want {
 			t.Errorf("%v more after eleven hours: %v, %v", wait, out.Rejected, err)

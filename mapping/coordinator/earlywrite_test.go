@@ -106,7 +106,7 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 		"a policy":          {domain.Normal, route(domain.Routing{Delivery: domain.DeliveryPolicy{MaxInFlight: 1}}), false},
 		"a filter":          {domain.Normal, route(domain.Routing{Filter: "true"}), false},
 		"tags": {domain.Normal, func(g *servedGroup) {
-			g.buffer(domain.Live).Choose(groupstate.MessageTags{Chosen: 2, MessageTags: []string{"a"}})
+			g.buffer(domain.Live).SetTagFilter(groupstate.TagFilter{Revision: 2, Tags: []string{"a"}})
 		}, false},
 		"no poll": {domain.Normal, func(g *servedGroup) { g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch) }, false},
 		"a slow consumer": {domain.Normal, func(g *servedGroup) {

@@ -30,18 +30,18 @@ func (c *Coordinator) extend(request ExtendRequest, respond func(settleResults, 
 	for i, o := range request.All {
 		inFlight, cause := buf.checkDelivery(o, time.Now().Add(-request.Ago))
 		switch {
-		case request.Again && cause == deliveryEnded && buf.Knows(batchNumber(o.Batch)) && request.Until[i] <= time.Now().UnixMilli():
+		case request.Again && cause == deliveryEnded && buf.Knows(o.Batch.number()) && request.Until[i] <= time.Now().UnixMilli():
 			cause = accepted // the timeout that the first attempt set has expired
-		case !inFlight && cause == accepted && !buf.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
+		case !inFlight && cause == accepted && !buf.Withdrawn(o.Batch.number(), o.Seq): // a rejection would let the rest time out
 			cause = deliveryEnded
-		case inFlight && request.Until[i] > buf.Given(batchNumber(o.Batch), o.Seq)+domain.MaxHold.Milliseconds():
+		case inFlight && request.Until[i] > buf.Given(o.Batch.number(), o.Seq)+domain.MaxHold.Milliseconds():
 			cause = inFlightTooLong
 		}
 		out.Rejected[i], valid = cause, valid && cause == accepted
 	}
 	if valid {
 		for i, o := range request.All {
-			buf.Extend(batchNumber(o.Batch), o.Seq, request.Until[i])
+			buf.Extend(o.Batch.number(), o.Seq, request.Until[i])
 		}
 		c.changed[buf.name] = buf.State
 		g.startDeadLettering(buf)

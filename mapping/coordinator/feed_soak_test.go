@@ -88,7 +88,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	last := a.store(t, "held", 1)
 	inFlight := a.await(t, 1)
 	a.withLine(func(buf *readBuffer) {
-		buf.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
+		buf.Extend(inFlight.batch.number(), last, time.Now().Add(time.Hour).UnixMilli())
 	})
 	subject := schema.MessageSubject(a.q.Ref.Queue, nil)
 	for end := last + total; last < end; {

@@ -283,10 +283,10 @@ func (f *forwarder) awaitRead() bool {
 
 // startPoll starts a short poll for at most maxCount messages. The caller holds Coordinator.mu.
 func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[LeasedBatch]) {
-	g, id, now := f.group, RandomBatch(), time.Now()
+	g, now := f.group, time.Now()
 	responses, respond := firstResponse[LeasedBatch]()
 	p := &poll{
-		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Limit: maxCount, AckWait: lease}, arrivedAt: now, until: now,
+		request: ConsumeRequest{Kind: domain.Live, Batch: NewBatchID(), Limit: maxCount, AckWait: lease}, arrivedAt: now, until: now,
 		respond: respond,
 	}
 	if g.hasRedriven {
@@ -326,7 +326,7 @@ func (f *forwarder) lease() (*forward.Batch, error) {
 		for i, m := range o.value.Messages {
 			messages[i] = m.Found
 		}
-		return forward.NewBatch(p.request.id(), o.value.Kind, o.value.Gen, messages), nil
+		return forward.NewBatch(p.request.Batch.number(), o.value.Kind, o.value.Gen, messages), nil
 	}
 }
 

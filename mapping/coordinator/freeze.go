@@ -121,7 +121,7 @@ type HoldRequest struct {
 	Redriven bool                 `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
 	Moved    groupstate.SeqRanges `json:"moved,omitempty"`
 	Stored   groupstate.SeqRanges `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
-	// Live pauses the queue's own messages instead, because it is a dead-letter queue. Moved must be empty: 0.7.0 ignores Live.
+	// Live pauses the queue's own messages instead, because it is a dead-letter queue. Moved is then ignored.
 	Live bool `json:"live,omitempty"`
 }
 

@@ -113,8 +113,8 @@ func TestStoppingNodeDoesNotBecomeCoordinator(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.Store.Stop(ErrStopping)
 	a.Store.Finish()
-	batch := RandomBatch()
-	if _, err := Call(t.Context(), a.Manager, a.q, MethodCancel, Batch{Group: a.group, Kind: domain.Live, Batch: batch[:]}); err != ErrStopping {
+	batch := NewBatchID()
+	if _, err := Call(t.Context(), a.Manager, a.q, MethodCancel, Batch{Group: a.group, Kind: domain.Live, Batch: batch}); err != ErrStopping {
 		t.Errorf("got %v, want ErrStopping", err)
 	}
 	if _, seq, err := a.lastPage(t.Context(), a.q.Ref.Queue); err != nil || seq != 0 {

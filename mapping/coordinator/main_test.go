@@ -100,20 +100,20 @@ func (s testNode) send(t *testing.T, bodies ...string) {
 // consume polls for up to maxCount messages.
 func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receivedBatch {
 	t.Helper()
-	batch := RandomBatch()
+	batch := NewBatchID()
 	got, err := Call(t.Context(), s.Manager, s.q, MethodReceive, ConsumeRequest{
-		Group: s.group, Kind: domain.Live, Batch: batch[:], Limit: maxCount, Wait: wait, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
+		Group: s.group, Kind: domain.Live, Batch: batch, Limit: maxCount, Wait: wait, AckWait: time.Minute, TagFilter: groupstate.TagFilter{Revision: 1},
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)
 	}
-	return receivedBatch{got, batch[:]}
+	return receivedBatch{got, batch}
 }
 
 // taken is a batch with its ID.
 type receivedBatch struct {
 	LeasedBatch
-	batch []byte
+	batch BatchID
 }
 
 func (g receivedBatch) bodies() (all []string) {

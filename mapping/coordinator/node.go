@@ -91,8 +91,3 @@ func (n *Node) MessagesRead() (consumer, direct int64) {
 
 // Name identifies this run of the node among its peers.
 func (n *Node) Name() string { return hex.EncodeToString(n.Key[:]) }
-
-func RandomBatch() (id [16]byte) {
-	rand.Read(id[:])
-	return id
-}

@@ -1,9 +1,7 @@
 package coordinator
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"slices"
 	"time"
 
@@ -23,29 +21,29 @@ type poll struct {
 
 // ConsumeRequest polls a coordinator for messages.
 type ConsumeRequest struct {
-	Group       domain.GroupID         `json:"group"`
-	Kind        domain.Kind            `json:"kind"`
-	Batch       []byte                 `json:"batch"` // a retry with the same batch ID gets the same messages
-	Limit       int                    `json:"most"`
-	Wait        time.Duration          `json:"wait"`
-	AckWait     time.Duration          `json:"ack_wait"`
-	MessageTags groupstate.MessageTags `json:"labels,omitzero"`
-	Redriven    bool                   `json:"lane,omitempty"`  // the group has redriven dead letters
-	SQS         bool                   `json:"sqs,omitempty"`   // SQS clients receive from the group
-	Start       uint64                 `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	Since       uint64                 `json:"since,omitempty"` // see schema.Group
+	Group     domain.GroupID       `json:"group"`
+	Kind      domain.Kind          `json:"kind"`
+	Batch     BatchID              `json:"batch"` // a retry with the same batch ID gets the same messages
+	Limit     int                  `json:"most"`  // the most messages in the batch
+	Wait      time.Duration        `json:"wait"`
+	AckWait   time.Duration        `json:"ack_wait"`
+	TagFilter groupstate.TagFilter `json:"labels,omitzero"`
+	Redriven  bool                 `json:"lane,omitempty"`  // the group has redriven dead letters
+	SQS       bool                 `json:"sqs,omitempty"`   // SQS clients receive from the group
+	Start     uint64               `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	Since     uint64               `json:"since,omitempty"` // without Start: the first sequence that the group counts
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
 	Filter       string                `json:"filter,omitempty"`
 	Delivery     domain.DeliveryPolicy `json:"delivery,omitzero"`
 	Revision     uint32                `json:"revision,omitempty"`
-	IgnorePolicy bool                  `json:"ignore_policy,omitempty"` // see domain.Receive
-	// Bulk replaces Limit if it is larger.
+	IgnorePolicy bool                  `json:"ignore_policy,omitempty"` // a job that moves messages bypasses the delivery policy
+	// Bulk is only received, from nodes of 0.8.0. They cap Limit at domain.MaxBatch, and send the whole limit here.
 	Bulk int `json:"bulk,omitempty"`
 	// Attempt is the hash of domain.Receive.Attempt and its caller, or 0.
 	Attempt uint64 `json:"attempt,omitempty"`
-	// ReleaseOnTimeout is that of domain.Receive.
+	// ReleaseOnTimeout makes the end of AckWait a release instead of a failed attempt.
 	ReleaseOnTimeout bool `json:"release_on_timeout,omitempty"`
 
 	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
@@ -57,12 +55,8 @@ func (r ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
 	return r
 }
 
+// limit returns the most messages that the poll accepts.
 func (r ConsumeRequest) limit() int { return min(max(r.Limit, r.Bulk), groupstate.MaxLease) }
-
-func (r ConsumeRequest) id() uint64 { return batchNumber(r.Batch) }
-
-// batchNumber shortens a batch ID to the form that a group state uses.
-func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
 // LeasedBatch is a batch that a coordinator delivers.
 type LeasedBatch struct {
@@ -112,21 +106,21 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 	if request.SQS && !g.forSQS {
 		g.serveSQS()
 	}
-	if i := slices.IndexFunc(g.polls[request.Kind], func(p *poll) bool { return bytes.Equal(p.request.Batch, request.Batch) }); i >= 0 {
+	if i := g.indexOfPoll(request.Kind, request.Batch); i >= 0 {
 		p := g.polls[request.Kind][i]
 		p.respond, p.request.sender = respond, request.sender // the earlier attempt may have been abandoned
 		respond(LeasedBatch{}, peer.ErrStillWaiting)
 		return
 	}
-	now := time.Now()
+	now, id := time.Now(), request.Batch.number()
 	p := &poll{request: request, arrivedAt: now, until: now.Add(request.Wait), respond: respond}
 	for _, buf := range g.buffersFor(p) {
 		buf.begin(origin{Start: request.Start, Since: request.Since})
-		if all, _ := buf.Leased(request.id()); len(all) > 0 {
-			g.repeatBatch(buf, p, request.id())
+		if all, _ := buf.Leased(id); len(all) > 0 {
+			g.repeatBatch(buf, p, id)
 			return
 		}
-		if buf.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
+		if buf.Knows(id) { // the batch has ended, and its receipt handles must not apply to a new one
 			respond(LeasedBatch{Late: true}, nil)
 			return
 		}
@@ -135,22 +129,35 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 		respond(LeasedBatch{}, peer.ErrNotApplied)
 		return
 	}
-	if buf := g.buffer(domain.Live); request.Kind == domain.Live {
-		switch have := buf.Chosen().Chosen; {
-		case request.MessageTags.Chosen < have:
+	live := g.buffer(domain.Live)
+	if request.Kind == domain.Live {
+		if request.TagFilter.Revision < live.TagFilter().Revision { // the sender has not seen the latest seek
 			respond(LeasedBatch{}, ErrMoved)
 			return
-		case request.MessageTags.Chosen > have:
-			if buf.Choose(request.MessageTags); len(request.MessageTags.MessageTags) > 0 {
-				buf.dropCache() // polls that left the filter open may have read messages that it rejects
-			}
 		}
+		live.adoptTagFilter(request.TagFilter)
 		if !g.paused() {
 			g.useFeed(now)
 		}
 	}
 	g.polls[request.Kind] = append(g.polls[request.Kind], p)
 	g.recheck() // a short poll sets no timer that would do so
+}
+
+// indexOfPoll returns the position of the waiting poll with a batch ID, or -1.
+func (g *servedGroup) indexOfPoll(kind domain.Kind, id BatchID) int {
+	return slices.IndexFunc(g.polls[kind], func(p *poll) bool { return p.request.Batch == id })
+}
+
+// adoptTagFilter replaces the group's tag filter with that of a poll, if that is newer.
+func (buf *readBuffer) adoptTagFilter(filter groupstate.TagFilter) {
+	if filter.Revision <= buf.TagFilter().Revision {
+		return
+	}
+	buf.SetTagFilter(filter)
+	if len(filter.Tags) > 0 {
+		buf.dropCache() // polls that left the filter open may have read messages that it rejects
+	}
 }
 
 // repeatAttempt responds with the batch that the poll's attempt has leased, if there is one, and restarts its visibility timeout.
@@ -206,14 +213,14 @@ func (g *servedGroup) repeatBatch(buf *readBuffer, p *poll, id uint64) {
 	})
 }
 
-// isLate returns LeasedBatch.Late. Both times are in Unix milliseconds.
+// isLate reports whether the visibility timeout has expired before the response can be sent. Both times are in Unix milliseconds.
 func (p *poll) isLate(deadline, now int64) bool { return p.request.AckWait > 0 && now >= deadline }
 
 // Batch identifies the batch of a poll.
 type Batch struct {
 	Group domain.GroupID `json:"group"`
 	Kind  domain.Kind    `json:"kind"`
-	Batch []byte         `json:"batch"`
+	Batch BatchID        `json:"batch"`
 }
 
 // cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.

@@ -81,9 +81,9 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	b.consume(t, 1, 0) // the nodes can now reach each other
 	ended := make(chan error, 1)
 	go func() { // ends with the test
-		batch := RandomBatch()
+		batch := NewBatchID()
 		_, err := callNode(t.Context(), b.Manager, b.q, a.node.Name(), MethodReceive, ConsumeRequest{
-			Group: b.group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: time.Minute, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
+			Group: b.group, Kind: domain.Live, Batch: batch, Limit: 1, Wait: time.Minute, AckWait: time.Minute, TagFilter: groupstate.TagFilter{Revision: 1},
 		}, "")
 		ended <- err
 	}()

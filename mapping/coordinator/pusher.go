@@ -216,7 +216,7 @@ func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
 	}
 	r.leasing = true
 	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
-	r.batch, r.granted = poll.request.id(), responses
+	r.batch, r.granted = poll.request.Batch.number(), responses
 	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[domain.Live], poll)
 	return true
 }

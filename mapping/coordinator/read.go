@@ -253,12 +253,12 @@ func (buf *readBuffer) keyOf(f jsclient.Message) uint64 {
 }
 
 func wantsTags(buf *readBuffer, f jsclient.Message) bool {
-	l := buf.Chosen()
+	filter := buf.TagFilter()
 	match := domain.AnyTag
-	if l.All {
+	if filter.All {
 		match = domain.AllTags
 	}
-	return len(l.MessageTags) == 0 || schema.MatchesTags(l.MessageTags, match, schema.SubjectTags(f.Subject))
+	return len(filter.Tags) == 0 || schema.MatchesTags(filter.Tags, match, schema.SubjectTags(f.Subject))
 }
 
 // failPolls responds to the polls of one kind with an error.

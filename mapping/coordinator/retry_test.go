@@ -181,7 +181,7 @@ func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "fails")
 	got := a.consume(t, 1, 5*time.Second)
-	fail := func(batch []byte, count uint32) rejection {
+	fail := func(batch BatchID, count uint32) rejection {
 		out, err := Call(t.Context(), a.Manager, a.q, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
 			{Batch: batch, Seq: got.Messages[0].Seq, Count: count, Gen: got.Gen, Until: got.Deadline},
 		}})
@@ -190,8 +190,8 @@ func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 		}
 		return out.Rejected[0]
 	}
-	unjournaled := RandomBatch()
-	if fail(unjournaled[:], 1) == accepted {
+	unjournaled := NewBatchID()
+	if fail(unjournaled, 1) == accepted {
 		t.Error("it is confirmed while another consumer has the message")
 	}
 	for range 2 {
@@ -199,7 +199,7 @@ func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 			t.Errorf("the failure that counts is rejected: %v", cause.Error())
 		}
 	}
-	if fail(unjournaled[:], 2) == accepted {
+	if fail(unjournaled, 2) == accepted {
 		t.Error("it is confirmed while the message waits")
 	}
 }
@@ -221,7 +221,7 @@ func TestUnknownHandleIsRejectedAfterFailure(t *testing.T) {
 	if cause := settle(Delivery{Batch: got.batch, Count: 1}); cause != accepted {
 		t.Fatalf("the failure is rejected: %v", cause.Error())
 	}
-	unknown := []byte{7: 7}
+	unknown := BatchIDOf([16]byte{7: 7})
 	if settle(Delivery{Batch: unknown, Count: 1, Success: true}) == accepted {
 		t.Error("the delivery that has failed is settled")
 	}

@@ -178,7 +178,7 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 	a.storeSilently(t, slices.Repeat(pair, n)...)
 	inFlight := a.await(t, 1)
 	a.withLine(func(buf *readBuffer) {
-		buf.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli())
+		buf.Extend(inFlight.batch.number(), 1, time.Now().Add(time.Hour).UnixMilli())
 	})
 	for left := n; left > 0; {
 		got := a.await(t, min(left, 10))

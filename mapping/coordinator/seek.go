@@ -13,12 +13,13 @@ var ErrMoved = peer.ErrMoved
 
 // MoveRequest resets a group's position to a sequence of the queue, or makes it skip purged messages.
 type MoveRequest struct {
-	Group  domain.GroupID `json:"group"`
-	Kind   domain.Kind    `json:"kind"`
-	Seq    uint64         `json:"place"`
-	Chosen uint32         `json:"chosen,omitempty"`
-	Purged bool           `json:"purged,omitempty"` // the stream has nothing before Seq
-	Skip   bool           `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
+	Group domain.GroupID `json:"group"`
+	Kind  domain.Kind    `json:"kind"`
+	Seq   uint64         `json:"place"`
+	// TagRevision is the revision of the tag filter that a seek has opened.
+	TagRevision groupstate.TagRevision `json:"chosen,omitempty"`
+	Purged      bool                   `json:"purged,omitempty"` // the stream has nothing before Seq
+	Skip        bool                   `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
 }
 
 func (c *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
@@ -39,7 +40,7 @@ func (c *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 	default:
 		g.closeFeed() // nothing may be read until the next poll has chosen the tags
 		buf.seek(m)
-		buf.Choose(groupstate.MessageTags{Chosen: m.Chosen})
+		buf.SetTagFilter(groupstate.TagFilter{Revision: m.TagRevision})
 		g.failPolls(domain.Live, ErrMoved)
 	}
 	buf.dropCache()

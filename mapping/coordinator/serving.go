@@ -101,9 +101,9 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		g.ackSpeed.prompt = false
 		deadline := now.Add(p.request.AckWait).UnixMilli()
 		if p.request.ReleaseOnTimeout {
-			buf.Lend(p.request.id(), now.UnixMilli(), deadline, seqs)
+			buf.Lend(p.request.Batch.number(), now.UnixMilli(), deadline, seqs)
 		} else {
-			buf.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
+			buf.Lease(p.request.Attempt, p.request.Batch.number(), now.UnixMilli(), deadline, seqs)
 		}
 		out := g.grantBatch(buf, p, deadline)
 		needsJournal := g.chargeLease(buf, p, len(seqs), now)
@@ -178,8 +178,8 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 // grantBatch returns the response for a leased batch, and removes its messages from the cache.
 func (g *servedGroup) grantBatch(buf *readBuffer, p *poll, deadline int64) LeasedBatch {
 	buf.delivered = true
-	all, _ := buf.Leased(p.request.id())
-	out := buf.leasedBatch(p, p.request.id(), all, deadline)
+	all, _ := buf.Leased(p.request.Batch.number())
+	out := buf.leasedBatch(p, p.request.Batch.number(), all, deadline)
 	for _, d := range all {
 		out.Messages = append(out.Messages, leasedMessage{d, buf.bodies[d.Seq].Message})
 		buf.dropBody(d.Seq)
@@ -280,20 +280,20 @@ func (g *servedGroup) endPolls(err error) {
 }
 
 // cancel ends a waiting poll, or requeues the batch that it has leased.
-func (g *servedGroup) cancel(kind domain.Kind, batch []byte) {
-	for i, p := range g.polls[kind] {
-		if string(p.request.Batch) == string(batch) {
-			g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)
-			p.respond(LeasedBatch{}, nil)
-			return
-		}
+func (g *servedGroup) cancel(kind domain.Kind, batch BatchID) {
+	if i := g.indexOfPoll(kind, batch); i >= 0 {
+		p := g.polls[kind][i]
+		g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)
+		p.respond(LeasedBatch{}, nil)
+		return
 	}
 	for _, buf := range g.buffers {
-		if buf.Repeated(batchNumber(batch)) { // the client has it from its retry
+		if buf.Repeated(batch.number()) { // the client has it from its retry
 			continue
 		}
 		before := buf.Out()
-		if buf.ReturnBatch(batchNumber(batch)); buf.Out() != before {
+		buf.ReturnBatch(batch.number())
+		if buf.Out() != before {
 			g.coord.recordChange(buf)
 		}
 	}

@@ -31,7 +31,7 @@ func (request SettleRequest) retry(elapsed time.Duration, mayBeApplied bool) Set
 
 // Delivery identifies one delivery of a message, and says what the client did with it.
 type Delivery struct {
-	Batch   []byte        `json:"batch"`
+	Batch   BatchID       `json:"batch"`
 	Index   int           `json:"place"`
 	Seq     uint64        `json:"seq"`
 	Count   uint32        `json:"count,omitempty"` // the message's delivery count, from 1; 0 if unknown
@@ -98,13 +98,13 @@ func (buf *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight 
 	if o.Until <= requested.UnixMilli() {
 		return false, handleExpired
 	}
-	if o.Gen != buf.Gen() && !(o.Gen == 0 && buf.Knows(batchNumber(o.Batch))) { // receipt handles of earlier versions have no generation
+	if o.Gen != buf.Gen() && !(o.Gen == 0 && buf.Knows(o.Batch.number())) { // receipt handles of earlier versions have no generation
 		return false, positionReset
 	}
-	if o.Success && buf.CanSettleUnknown(batchNumber(o.Batch), o.Seq) && (o.Count == 0 || buf.FailuresOf(o.Seq) < int(o.Count)) {
+	if o.Success && buf.CanSettleUnknown(o.Batch.number(), o.Seq) && (o.Count == 0 || buf.FailuresOf(o.Seq) < int(o.Count)) {
 		return true, accepted
 	}
-	switch buf.Fate(batchNumber(o.Batch), o.Seq) {
+	switch buf.Fate(o.Batch.number(), o.Seq) {
 	case groupstate.Held:
 		return true, accepted
 	case groupstate.Failed:
@@ -112,7 +112,7 @@ func (buf *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight 
 	case groupstate.Ended:
 		return false, deliveryEnded
 	}
-	if !o.Success && !buf.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
+	if !o.Success && !buf.Withdrawn(o.Batch.number(), o.Seq) { // a rejection would strand the rest of the batch
 		return false, handleUsed
 	}
 	return false, accepted
@@ -142,7 +142,7 @@ func (c *Coordinator) settle(request SettleRequest, respond func(settleResults, 
 		for i, o := range request.All {
 			switch {
 			case inFlight[i] && o.Success:
-				buf.Settle(batchNumber(o.Batch), o.Seq)
+				buf.Settle(o.Batch.number(), o.Seq)
 			case inFlight[i]:
 				failures = append(failures, o)
 			case !o.Success && out.Rejected[i] == alreadyFailed:
@@ -171,7 +171,7 @@ func (c *Coordinator) settle(request SettleRequest, respond func(settleResults, 
 // endedByFirstAttempt reports whether the first attempt of a retried request may have caused the rejection of delivery i. A
 // group state keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
 func (buf *readBuffer) endedByFirstAttempt(request SettleRequest, i int, cause rejection, ordered bool) bool {
-	requeued := cause == deliveryEnded && buf.Knows(batchNumber(request.All[i].Batch))
+	requeued := cause == deliveryEnded && buf.Knows(request.All[i].Batch.number())
 	if slices.ContainsFunc(request.All[:i+1], func(o Delivery) bool { return !o.Success }) {
 		return requeued || cause == alreadyFailed || cause == positionReset
 	}
@@ -184,7 +184,7 @@ func (request SettleRequest) consecutive(fromStart bool) (n int) {
 	next := make(map[uint64]int, 1)
 	for ; n < len(request.All) && !request.Stopped && request.All[n].Success; n++ {
 		o := request.All[n]
-		id := batchNumber(o.Batch)
+		id := o.Batch.number()
 		if want, seen := next[id]; (seen || fromStart) && o.Index != want {
 			break
 		}
@@ -199,9 +199,9 @@ func (buf *readBuffer) fail(all []Delivery) {
 	now, random := time.Now(), rand.Float64() // the same for all, so that a snapshot can merge their states
 	for _, o := range all {
 		if o.Release {
-			buf.Release(batchNumber(o.Batch), o.Seq, now.Add(o.Delay).UnixMilli())
+			buf.Release(o.Batch.number(), o.Seq, now.Add(o.Delay).UnixMilli())
 		} else {
-			buf.Fail(batchNumber(o.Batch), o.Seq, buf.retryAt(o.Seq, now, o.Delay, random), cmp.Or(o.Reason, reasonFailed))
+			buf.Fail(o.Batch.number(), o.Seq, buf.retryAt(o.Seq, now, o.Delay, random), cmp.Or(o.Reason, reasonFailed))
 		}
 	}
 }
@@ -211,14 +211,14 @@ func (buf *readBuffer) fail(all []Delivery) {
 func (buf *readBuffer) settleUpToFailure(request SettleRequest, inFlight []bool) (n int) {
 	n = request.consecutive(false)
 	for _, o := range request.All[:n] {
-		buf.Settle(batchNumber(o.Batch), o.Seq)
+		buf.Settle(o.Batch.number(), o.Seq)
 	}
 	var failures []Delivery
 	for i, o := range request.All[n:] {
 		switch {
 		case !inFlight[n+i]:
 		case o.Success:
-			buf.Return(batchNumber(o.Batch), o.Seq)
+			buf.Return(o.Batch.number(), o.Seq)
 		default:
 			failures = append(failures, o)
 		}
@@ -237,20 +237,20 @@ func (buf *readBuffer) settleInOrder(request SettleRequest, inFlight []bool) (n 
 			break
 		}
 		if !inFlight[n] {
-			if buf.Fate(batchNumber(o.Batch), o.Seq) != groupstate.Settled {
+			if buf.Fate(o.Batch.number(), o.Seq) != groupstate.Settled {
 				break // the first attempt of a retry has requeued it
 			}
 			continue
 		}
-		if !buf.First(batchNumber(o.Batch), o.Seq) {
+		if !buf.First(o.Batch.number(), o.Seq) {
 			break
 		}
-		buf.Settle(batchNumber(o.Batch), o.Seq)
+		buf.Settle(o.Batch.number(), o.Seq)
 	}
 	rest := request.All[n:]
-	isNext := len(rest) > 0 && inFlight[n] && buf.First(batchNumber(rest[0].Batch), rest[0].Seq)
+	isNext := len(rest) > 0 && inFlight[n] && buf.First(rest[0].Batch.number(), rest[0].Seq)
 	if len(rest) > 0 && !isNext && !request.Stopped {
-		buf.OutOfTurn(batchNumber(rest[0].Batch), rest[0].Seq)
+		buf.OutOfTurn(rest[0].Batch.number(), rest[0].Seq)
 	}
 	var failures []Delivery
 	for i, o := range rest {
@@ -260,8 +260,8 @@ func (buf *readBuffer) settleInOrder(request SettleRequest, inFlight []bool) (n 
 	}
 	buf.fail(failures)
 	for i, o := range rest {
-		if inFlight[n+i] || buf.Withdrawn(batchNumber(o.Batch), o.Seq) {
-			buf.ReturnAll(batchNumber(o.Batch), o.Seq)
+		if inFlight[n+i] || buf.Withdrawn(o.Batch.number(), o.Seq) {
+			buf.ReturnAll(o.Batch.number(), o.Seq)
 		}
 	}
 	return n

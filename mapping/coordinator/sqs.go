@@ -26,7 +26,7 @@ func (request UseRequest) retry(_ time.Duration, mayBeApplied bool) UseRequest {
 
 // Use deletes one message, or hides it for a time.
 type Use struct {
-	Batch  []byte        `json:"batch"`
+	Batch  BatchID       `json:"batch"`
 	Seq    uint64        `json:"seq"`
 	Gen    uint32        `json:"gen,omitempty"`
 	Delete bool          `json:"delete,omitempty"`
@@ -41,10 +41,10 @@ func (c *Coordinator) use(request UseRequest, respond func(settleResults, error)
 	buf.Tick(now.UnixMilli(), reasonExpired)
 	out := settleResults{Rejected: make([]rejection, len(request.All))}
 	for i, u := range request.All {
-		if request.Again && !u.Delete && u.Hide == 0 && buf.Fate(batchNumber(u.Batch), u.Seq) == groupstate.Failed {
+		if request.Again && !u.Delete && u.Hide == 0 && buf.Fate(u.Batch.number(), u.Seq) == groupstate.Failed {
 			continue // the first attempt has requeued the message
 		}
-		repeated := u.Delete && !request.Again && buf.Done(u.Seq) && buf.Fate(batchNumber(u.Batch), u.Seq) != groupstate.Held
+		repeated := u.Delete && !request.Again && buf.Done(u.Seq) && buf.Fate(u.Batch.number(), u.Seq) != groupstate.Held
 		if out.Rejected[i] = buf.use(u, now); repeated && out.Rejected[i] == accepted {
 			out.Repeated++
 		}
@@ -61,7 +61,7 @@ func (c *Coordinator) use(request UseRequest, respond func(settleResults, error)
 // deletes its message, because the client has done its work even if the message was redelivered meanwhile. Likewise, an
 // earlier handle changes the visibility of the current delivery.
 func (buf *readBuffer) use(u Use, now time.Time) rejection {
-	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
+	id, until := u.Batch.number(), now.Add(u.Hide).UnixMilli()
 	inFlight := buf.Fate(id, u.Seq) == groupstate.Held
 	if !inFlight && !u.Delete && !buf.Ordered() {
 		id, inFlight = buf.BatchOf(u.Seq)

@@ -289,7 +289,7 @@ func (c *Coordinator) expectMessages() {
 // gainsFromEarlyWrite reports whether a poll waits that would get any new message, and is expected to settle it within
 // lazyWriteDelay. For a slower consumer, the early write would be an additional one.
 func (g *servedGroup) gainsFromEarlyWrite() bool {
-	if !g.ackSpeed.prompt || len(g.polls[domain.Live]) == 0 || len(g.buffer(domain.Live).Chosen().MessageTags) > 0 {
+	if !g.ackSpeed.prompt || len(g.polls[domain.Live]) == 0 || len(g.buffer(domain.Live).TagFilter().Tags) > 0 {
 		return false
 	}
 	r := g.route.Load()

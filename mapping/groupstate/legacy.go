@@ -7,13 +7,13 @@ const firstKnownBatch = 1 << 32
 
 // EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.
 type EarlierState struct {
-	Gen         uint32
-	Floor       uint64
-	MessageTags MessageTags
-	Done        SeqRanges // sequence ranges above Floor that the group has finished with
-	Out         []Handed
-	Failed      []Op
-	Pause       Pause
+	Gen       uint32
+	Floor     uint64
+	TagFilter TagFilter
+	Done      SeqRanges // sequence ranges above Floor that the group has finished with
+	Out       []Handed
+	Failed    []Op
+	Pause     Pause
 }
 
 // Handed is a batch of in-flight messages as an earlier DMS version stored it.
@@ -27,7 +27,7 @@ type Handed struct {
 // Migrate initializes s from the state that an earlier version stored.
 func (s *State) Migrate(now int64, p EarlierState) {
 	s.Begin(p.Gen, p.Floor+1)
-	s.Choose(p.MessageTags)
+	s.SetTagFilter(p.TagFilter)
 	if len(p.Done) > 0 {
 		s.do(Op{Do: opFinish, Ranges: p.Done})
 	}

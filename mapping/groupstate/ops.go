@@ -8,27 +8,27 @@ import (
 
 // Op is one journaled change. Applying all in order rebuilds the state, except for messages that were never delivered.
 type Op struct {
-	Do                string       `json:"do"`
-	Batch             uint64       `json:"batch,omitempty"`
-	Seqs              []uint64     `json:"seqs,omitempty"`
-	Keys              []uint64     `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
-	At                int64        `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
-	Until             int64        `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
-	Indexes           uint16       `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
-	Charged           uint16       `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
-	Reported          uint16       `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
-	Late              uint16       `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
-	Ended             uint16       `json:"ended,omitempty"`
-	DeliveryConfirmed bool         `json:"reached,omitempty"`
-	From              int64        `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
-	Reason            string       `json:"reason,omitempty"`
-	Ranges            []Run        `json:"runs,omitempty"`
-	Gen               uint32       `json:"gen,omitempty"`
-	Floor             uint64       `json:"floor,omitempty"`
-	Count             int          `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
-	MessageTags       *MessageTags `json:"labels,omitempty"`
-	Longer            []Longer     `json:"longer,omitempty"`
-	Pause             *Pause       `json:"pause,omitempty"`
+	Do                string     `json:"do"`
+	Batch             uint64     `json:"batch,omitempty"`
+	Seqs              []uint64   `json:"seqs,omitempty"`
+	Keys              []uint64   `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
+	At                int64      `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
+	Until             int64      `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
+	Indexes           uint16     `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
+	Charged           uint16     `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
+	Reported          uint16     `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
+	Late              uint16     `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
+	Ended             uint16     `json:"ended,omitempty"`
+	DeliveryConfirmed bool       `json:"reached,omitempty"`
+	From              int64      `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
+	Reason            string     `json:"reason,omitempty"`
+	Ranges            []Run      `json:"runs,omitempty"`
+	Gen               uint32     `json:"gen,omitempty"`
+	Floor             uint64     `json:"floor,omitempty"`
+	Count             int        `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
+	TagFilter         *TagFilter `json:"labels,omitempty"`
+	Longer            []Longer   `json:"longer,omitempty"`
+	Pause             *Pause     `json:"pause,omitempty"`
 
 	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing operations.
 	Purged     uint64    `json:"purged,omitempty"`      // the stream has deleted all messages up to this sequence number
@@ -55,7 +55,7 @@ type Longer struct {
 // Operation types (Op.Do), each with the fields of Op that it uses.
 const (
 	opSeek     = "begin"   // reset the group's read position; uses the Op fields Gen and Floor
-	opSetTags  = "choose"  // set the group's tag filter; uses Op.MessageTags
+	opSetTags  = "choose"  // set the group's tag filter; uses Op.TagFilter
 	opPause    = "hold"    // pause delivery; uses Op.Pause
 	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Ranges, Purged and Unlimited
 	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys, Attempt, Lent
@@ -139,7 +139,7 @@ func (s *State) Apply(o Op) {
 			s.peer.rescheduleKeys()
 		}
 	case opSetTags:
-		s.tagFilter = *o.MessageTags
+		s.tagFilter = *o.TagFilter
 	case opPause:
 		s.pause = *o.Pause
 		s.timers.push(timer{s.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
@@ -356,7 +356,7 @@ func (b *batch) extend(places uint16, until int64) {
 
 // Snapshot returns operations that rebuild the current state.
 func (s *State) Snapshot() []Op {
-	ops := []Op{{Do: opSetTags, MessageTags: new(s.tagFilter)}}
+	ops := []Op{{Do: opSetTags, TagFilter: new(s.tagFilter)}}
 	if s.started {
 		ops = append(ops, Op{Do: opSeek, Gen: s.gen, Floor: s.floor})
 	}

@@ -18,7 +18,7 @@ type State struct {
 	perMessage bool // treat each message independently of its batch, as SQS does; see CountEach
 	limit      int
 	gen        uint32
-	tagFilter  MessageTags
+	tagFilter  TagFilter
 	started    bool
 	pause      Pause
 
@@ -63,14 +63,6 @@ type State struct {
 	skipped SeqRanges // sequence ranges of finished messages that Unsaved has yet to return for storage
 	ops     []Op
 	ledger  ledger
-}
-
-// MessageTags is a consumer group's tag filter: the group receives only messages with any, or all, of the listed tags.
-type MessageTags struct {
-	// Chosen is the revision number of this tag filter. A filter with a higher revision replaces one with a lower revision.
-	Chosen      uint32   `json:"chosen,omitempty"`
-	MessageTags []string `json:"labels,omitempty"`
-	All         bool     `json:"all,omitempty"` // if true, a message must have all of the filter's tags; otherwise one suffices
 }
 
 // message is the in-memory delivery state of a message that the consumer group has not finished with.
@@ -154,8 +146,6 @@ func (s *State) Begin(gen uint32, from uint64) {
 	s.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
 }
 
-func (s *State) Choose(c MessageTags) { s.do(Op{Do: opSetTags, MessageTags: &c}) }
-
 // Started reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
 func (s *State) Started() bool { return s.started }
 
@@ -211,8 +201,6 @@ func (s *State) applyUnlimited(unlimited bool) {
 
 // Gen returns the consumer group's generation: a counter that grows each time the group's read position is reset.
 func (s *State) Gen() uint32 { return s.gen }
-
-func (s *State) Chosen() MessageTags { return s.tagFilter }
 
 // Floor returns the sequence number up to which all messages are settled (acknowledged or otherwise finished).
 func (s *State) Floor() uint64 { return s.floor }

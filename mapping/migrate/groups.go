@@ -109,10 +109,7 @@ func readState(ctx context.Context, p *store.Project, q *store.Queue, g schema.G
 		s = c.state(time.Now())
 	}
 	if kind == domain.Live {
-		s.MessageTags = groupstate.MessageTags{Chosen: 2 * g.Freed, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
-		if g.Used {
-			s.MessageTags.Chosen++
-		}
+		s.TagFilter = groupstate.TagFilter{Revision: groupstate.TagRevisionOf(g.Freed, g.Used), Tags: g.MessageTags, All: g.Match == domain.AllTags}
 	}
 	return s, found, err
 }
