@@ -20,9 +20,9 @@ const skipAll = "buf.Purged(1 << 30); buf.group.coord.recordChange(buf); buf.gro
 
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{
-	{"delivery", "mapping/coordinator/serving.go", "		out := g.grantBatch(buf, p, deadline)\n", "g.ref.Project", skipAll},
+	{"delivery", "mapping/coordinator/deliver.go", "	out := g.grantBatch(buf, p, deadline)\n", "g.ref.Project", skipAll},
 	{"acknowledgement", "mapping/coordinator/settle.go", "	g := c.group(request.Group)\n", "c.store.ID", "buf := c.group(request.Group).buffer(domain.Live); " + skipAll},
-	{"read", "mapping/coordinator/read.go", "	buf.cache(got)\n	if buf.refillFrom != 0 {", "g.ref.Project", skipAll},
+	{"read", "mapping/coordinator/read.go", "	buf.cacheMessages(got)\n	if buf.cache.refillFrom != 0 {", "g.ref.Project", skipAll},
 	{"timer", "mapping/coordinator/writer.go", "			c.lazyTimer = nil\n", "c.store.ID", "for _, buf := range c.liveBuffers { " + skipAll + " }"},
 	{"writer", "mapping/coordinator/writer.go", "			err = c.journal.Write(more, lines, pageHeader)\n", "c.store.ID", ""},
 	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = c.journal.TakeOver(", "c.store.ID", ""},

@@ -18,7 +18,7 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/store/atomicbatch.go", "	if err := t.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
-		overlay.Before("mapping/coordinator/serving.go", "		buf.Tick(now.UnixMilli(), reasonExpired)\n",
+		overlay.Before("mapping/coordinator/serving.go", "	buf.Tick(now.UnixMilli(), reasonExpired)\n",
 			`if planted.Unlucky("lease-overlap") { buf.Tick(now.Add(time.Hour).UnixMilli(), reasonExpired) }`),
 		// An acknowledgement is answered, and the node dies before it is committed.
 		overlay.Before("mapping/coordinator/settle.go", "	g := c.group(request.Group)\n",

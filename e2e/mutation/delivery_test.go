@@ -8,13 +8,13 @@ func deliveryFaults() []fault {
 		want:  "messages, want",
 	}, {
 		name: "a long poll waits for a full batch",
-		patch: insert("mapping/coordinator/serving.go", "if g.awaitsEarlyWrite(buf, now)",
-			"if len(seqs) < p.request.limit() && now.Before(p.until) { return false }"),
+		patch: insert("mapping/coordinator/choose.go", "if g.awaitsEarlyWrite(buf, now)",
+			"if len(seqs) < p.request.limit() && now.Before(p.until) { return nil, nil }"),
 		test: "TestLongPollReturnsOnFirstMessage",
 		want: "the poll returned only when its wait had ended",
 	}, {
 		name:  "a poll gets only one message",
-		patch: insert("mapping/coordinator/serving.go", "g.ackSpeed.prompt = false", "seqs = seqs[:1]"),
+		patch: insert("mapping/coordinator/deliver.go", "g.ackSpeed.prompt = false", "seqs = seqs[:1]"),
 		test:  "TestABacklogFillsEveryBatch/small",
 		want:  "0 of 300 polls",
 	}, {

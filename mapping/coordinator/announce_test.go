@@ -30,13 +30,13 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	} {
 		c.mu.Lock()
 		for _, kind := range kinds {
-			c.group(a.group).buffer(kind).endSeen = time.Now().Add(-row.readAgo)
+			c.group(a.group).buffer(kind).end.reachedAt = time.Now().Add(-row.readAgo)
 		}
 		c.mu.Unlock()
 		row.notify()
 		c.mu.Lock()
 		for i, kind := range kinds {
-			if got := c.group(a.group).buffer(kind).endSeen.IsZero(); got != row.want[i] {
+			if got := c.group(a.group).buffer(kind).end.reachedAt.IsZero(); got != row.want[i] {
 				t.Errorf("%s: line %v is read again: %t", name, kind, got)
 			}
 		}

@@ -27,6 +27,14 @@ const (
 	sweepEvery = 30 * time.Second
 )
 
+// messageCache holds the contents of a group state's waiting messages. Coordinator.mu guards it.
+type messageCache struct {
+	bodies     map[uint64]body // by sequence
+	meanSize   int             // of the payloads of the latest read, in bytes
+	used       bool            // a batch was delivered since the last sweep
+	refillFrom uint64          // the first sequence that was read but did not fit into the cache; 0 if none
+}
+
 // body is a cached message.
 type body struct {
 	jsclient.Message
@@ -34,6 +42,16 @@ type body struct {
 }
 
 func (b body) size() int { return len(b.Payload) + bodyOverhead }
+
+// leading returns the messages before the first one that is not cached.
+func (c *messageCache) leading(seqs []uint64) []uint64 {
+	for i, seq := range seqs {
+		if _, has := c.bodies[seq]; !has {
+			return seqs[:i]
+		}
+	}
+	return seqs
+}
 
 // budget is how many bytes the group may cache now.
 func (g *servedGroup) budget() int {
@@ -57,7 +75,7 @@ func (buf *readBuffer) keepBody(b body) {
 		return
 	}
 	buf.dropBody(b.Seq)
-	buf.bodies[b.Seq] = b
+	buf.cache.bodies[b.Seq] = b
 	buf.group.addCached(b.size())
 	if buf.group.sweeper == nil {
 		buf.group.sweeper = buf.group.coord.afterFunc(sweepEvery, buf.group.sweep)
@@ -65,23 +83,23 @@ func (buf *readBuffer) keepBody(b body) {
 }
 
 func (buf *readBuffer) dropBody(seq uint64) {
-	if b, ok := buf.bodies[seq]; ok {
+	if b, ok := buf.cache.bodies[seq]; ok {
 		buf.group.addCached(-b.size())
-		delete(buf.bodies, seq)
+		delete(buf.cache.bodies, seq)
 	}
 }
 
 func (buf *readBuffer) dropBodies() {
-	for seq := range buf.bodies {
+	for seq := range buf.cache.bodies {
 		buf.dropBody(seq)
 	}
-	buf.refillFrom = 0
-	buf.bodies = make(map[uint64]body) // an emptied map keeps its memory
+	buf.cache.refillFrom = 0
+	buf.cache.bodies = make(map[uint64]body) // an emptied map keeps its memory
 }
 
 // dropSettledBodies drops messages that were settled, purged or expired while they were cached.
 func (buf *readBuffer) dropSettledBodies() {
-	for seq := range buf.bodies {
+	for seq := range buf.cache.bodies {
 		if !buf.Waits(seq) {
 			buf.dropBody(seq)
 		}
@@ -94,15 +112,15 @@ func (g *servedGroup) evict() {
 	if g.cached <= budget {
 		return
 	}
-	largestFirst := slices.SortedFunc(maps.Values(g.buffers), func(a, b *readBuffer) int { return len(b.bodies) - len(a.bodies) })
+	largestFirst := slices.SortedFunc(maps.Values(g.buffers), func(a, b *readBuffer) int { return len(b.cache.bodies) - len(a.cache.bodies) })
 	for _, buf := range largestFirst {
 		buf.dropSettledBodies()
 		awaited := len(g.polls[buf.pollKind()]) > 0
-		for _, seq := range slices.Backward(slices.Sorted(maps.Keys(buf.bodies))) {
+		for _, seq := range slices.Backward(slices.Sorted(maps.Keys(buf.cache.bodies))) {
 			if g.cached <= budget/8*7 {
 				return
 			}
-			if !awaited || !slices.Contains(buf.next, seq) {
+			if !awaited || !slices.Contains(buf.ahead.selected, seq) {
 				buf.recordEvicted(seq)
 				buf.dropBody(seq)
 			}
@@ -113,14 +131,15 @@ func (g *servedGroup) evict() {
 // sweep returns the memory of idle group states to the node. It runs periodically while anything is cached.
 func (g *servedGroup) sweep() {
 	for _, buf := range g.buffers {
-		if buf.delivered || buf.reading {
+		if buf.cache.used || buf.ahead.running {
 			buf.dropSettledBodies()
 		} else {
 			buf.dropBodies()
 		}
-		buf.delivered = false
+		buf.cache.used = false
 	}
-	if g.sweeper = nil; g.cached > 0 {
+	g.sweeper = nil
+	if g.cached > 0 {
 		g.sweeper = g.coord.afterFunc(sweepEvery, g.sweep)
 	}
 }
@@ -128,35 +147,38 @@ func (g *servedGroup) sweep() {
 // On a standard queue the scan for other group keys runs far ahead of the cache. A second position follows the consumers and
 // reads the same messages again in bulk, which costs much less than reading each by its sequence.
 
+// recordEvicted moves that second position back to an evicted message.
 func (buf *readBuffer) recordEvicted(seq uint64) {
-	if buf.isRoundRobin() && (buf.refillFrom == 0 || seq < buf.refillFrom) {
-		buf.refillFrom = seq
+	if buf.isRoundRobin() && (buf.cache.refillFrom == 0 || seq < buf.cache.refillFrom) {
+		buf.cache.refillFrom = seq
 	}
 }
 
 // startRefill requests one read if evicted messages fit into the cache again.
 func (g *servedGroup) startRefill(buf *readBuffer) {
-	if buf.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, buf.meanSize) < g.budget() {
-		buf.wantsRefill = true
+	if buf.cache.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, buf.cache.meanSize) < g.budget() {
+		buf.ahead.wantsRefill = true
 		g.startReading(buf)
 	}
 }
 
 // refill caches the next evicted messages, without Coordinator.mu during the read. Any that the replica lacks are read by sequence when due.
 func (g *servedGroup) refill(buf *readBuffer) error {
-	position, from := buf.refillFrom, max(buf.refillFrom, buf.Floor()+1)
+	position, from := buf.cache.refillFrom, max(buf.cache.refillFrom, buf.Floor()+1)
 	var got []jsclient.Message
 	err := g.coord.withoutLock(func(ctx context.Context) (err error) {
-		got, err = g.coord.store.Account.Scan(ctx, buf.stream, buf.filter, from, readAhead, domain.MaxMessageSize)
+		got, err = g.coord.store.Account.Scan(ctx, buf.stream, buf.filter, from, messagesPerRead, domain.MaxMessageSize)
 		return err
 	})
-	if buf.wantsRefill = false; err != nil || position == 0 || position != buf.refillFrom {
+	buf.ahead.wantsRefill = false
+	if err != nil || position == 0 || position != buf.cache.refillFrom {
 		return err
 	}
 	buf.countDirect(len(got))
-	buf.cache(got)
-	if buf.refillFrom = 0; len(got) > 0 && got[len(got)-1].Seq+1 < buf.ReadFrom() {
-		buf.refillFrom = got[len(got)-1].Seq + 1
+	buf.cacheMessages(got)
+	buf.cache.refillFrom = 0
+	if len(got) > 0 && got[len(got)-1].Seq+1 < buf.ReadFrom() {
+		buf.cache.refillFrom = got[len(got)-1].Seq + 1
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 		for buf := g.buffer(domain.Live); buf.ReadFrom() < 60; {
 			seq := buf.ReadFrom()
 			buf.Read(seq, 0, true, 0)
-			buf.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
+			buf.cacheMessages([]jsclient.Message{{Seq: seq, Payload: payload}})
 		}
 		if g.evict(); g.cached > groupBudget {
 			t.Errorf("a group caches %d bytes", g.cached)
@@ -71,7 +71,7 @@ func TestEvictedMessagesAreReadAgainInBulk(t *testing.T) {
 	misses := 0
 	for left := n - 1; left > 0; left -= len(a.await(t, 10).Messages) {
 		a.awaitLine(t, func(buf *readBuffer) bool {
-			if next := buf.Next(time.Now().UnixMilli(), 10); len(buf.inMemory(next)) < len(next) {
+			if next := buf.Next(time.Now().UnixMilli(), 10); len(buf.cache.leading(next)) < len(next) {
 				misses++
 			}
 			return true

@@ -216,13 +216,13 @@ func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
 	c := a.CoordinatorOf(a.q.Ref.Queue)
 	c.mu.Lock()
 	buf, started := c.group(a.group).buffer(domain.Live), time.Now()
-	if buf.endSeen.IsZero() {
+	if buf.end.reachedAt.IsZero() {
 		t.Error("the coordinator has not found out that the queue is empty")
 	}
 	c.mu.Unlock()
 	a.send(t, "new")
 	c.mu.Lock()
-	buf.recordEnd(started)
+	buf.end.recordEmptyRead(started)
 	c.mu.Unlock()
 	if got := a.consume(t, 1, recheck-time.Second).bodies(); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("before the periodic check, received %v", got)

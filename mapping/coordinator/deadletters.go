@@ -60,7 +60,7 @@ func (g *servedGroup) deadLetterAll(buf *readBuffer) {
 			}
 			continue
 		}
-		gen, size := buf.Gen(), int64(max(buf.meanSize, minDeadLetterCost))
+		gen, size := buf.Gen(), int64(max(buf.cache.meanSize, minDeadLetterCost))
 		written := make(chan error, 1)
 		c.changed[buf.name] = buf.State
 		c.whenJournaled(func(err error) { written <- err })

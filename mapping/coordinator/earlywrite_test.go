@@ -18,7 +18,7 @@ func (s testNode) pollQuietQueue(t *testing.T, c *Coordinator) <-chan receivedBa
 	go func() { polled <- s.consume(t, 1, time.Minute) }()
 	c.awaitState(t, "the poll waits at an idle coordinator", func() bool {
 		g := c.group(s.group)
-		return len(polled) > 0 || g.hasPolls() && !g.buffer(domain.Live).reading && !c.writing && c.lazyTimer == nil && len(c.changed) == 0
+		return len(polled) > 0 || g.hasPolls() && !g.buffer(domain.Live).ahead.running && !c.writing && c.lazyTimer == nil && len(c.changed) == 0
 	})
 	c.makeQuiet()
 	c.locked(func() { c.group(s.group).ackSpeed.prompt, c.early.attempts = true, 0 })
@@ -71,7 +71,7 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 				b.NotifySending(b.q)
 				c.awaitState(t, "the early write is due", func() bool { return c.early.running })
 				b.send(t, "message")
-				c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 1 })
+				c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).cache.bodies) == 1 })
 				if len(polled) > 0 {
 					t.Fatal("the message was delivered before the early write")
 				}
@@ -162,7 +162,7 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 			release := c.blockWriter(t)
 			a.NotifySending(a.q)
 			a.send(t, "held")
-			c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 1 })
+			c.awaitState(t, "the message is read", func() bool { return len(c.group(a.group).buffer(domain.Live).cache.bodies) == 1 })
 			event(t, a, b, c)
 			release()
 			got := <-polled
@@ -189,7 +189,7 @@ func TestShortPollBehindEarlyWriteGetsMessage(t *testing.T) {
 	release := c.blockWriter(t)
 	a.NotifySending(a.q)
 	a.send(t, "1", "2")
-	c.awaitState(t, "the messages are read", func() bool { return len(c.group(a.group).buffer(domain.Live).bodies) == 2 })
+	c.awaitState(t, "the messages are read", func() bool { return len(c.group(a.group).buffer(domain.Live).cache.bodies) == 2 })
 	go func() { short <- a.consume(t, 1, 0) }()
 	c.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || c.group(a.group).buffer(domain.Live).Out() == 2 })
 	release()

@@ -14,6 +14,13 @@ import (
 // expiryCheckEvery is how long a read proves that a message past its retention is still stored.
 const expiryCheckEvery = time.Second
 
+// expiryCheck decides when a group state checks that its oldest message is still stored. Coordinator.mu guards it.
+type expiryCheck struct {
+	oldestSeen       time.Time     // when a read last found the oldest message
+	retention        time.Duration // the retention period that was last applied
+	retentionChanged time.Time     // when the retention may have changed; zero once a later read has found the oldest message
+}
+
 // retentionPeriod is the retention of the group state's messages. For dead letters and redriven messages, it is a lower bound.
 func (buf *readBuffer) retentionPeriod() time.Duration {
 	if buf.kind != domain.Live {
@@ -31,14 +38,14 @@ func (buf *readBuffer) mayHaveExpired(b body, p *poll, now time.Time) bool {
 // retention that has been raised again.
 func (buf *readBuffer) recheckRetention() {
 	if oldest, _ := buf.Oldest(); oldest != 0 && buf.kind == domain.Live {
-		buf.retentionChanged = time.Now()
+		buf.expiry.retentionChanged = time.Now()
 	}
 }
 
 // nextExpiryCheck returns the oldest message of an ordered group state, or 0, and when to check that it is still stored. While it
 // is in flight or delayed it blocks its key, and no delivery would discover that it has expired.
 func (buf *readBuffer) nextExpiryCheck() (seq uint64, at time.Time) {
-	if !buf.retentionChanged.IsZero() {
+	if !buf.expiry.retentionChanged.IsZero() {
 		seq, _ = buf.Oldest()
 		return seq, time.Time{}
 	}
@@ -47,7 +54,7 @@ func (buf *readBuffer) nextExpiryCheck() (seq uint64, at time.Time) {
 	}
 	seq, stored := buf.Oldest()
 	at = time.UnixMilli(stored).Add(buf.retentionPeriod())
-	if again := buf.oldestSeen.Add(expiryCheckEvery); again.After(at) {
+	if again := buf.expiry.oldestSeen.Add(expiryCheckEvery); again.After(at) {
 		at = again
 	}
 	return seq, at
@@ -106,8 +113,9 @@ func (buf *readBuffer) dropMissing(wanted []uint64, got []jsclient.Message, star
 	for _, seq := range wanted {
 		switch found := hasSeq(got, seq); {
 		case found && seq == oldest:
-			if buf.oldestSeen = time.Now(); started.After(buf.retentionChanged) {
-				buf.retentionChanged = time.Time{}
+			buf.expiry.oldestSeen = time.Now()
+			if started.After(buf.expiry.retentionChanged) {
+				buf.expiry.retentionChanged = time.Time{}
 			}
 		case found:
 		case buf.Waits(seq):

@@ -95,13 +95,13 @@ func (buf *readBuffer) directLimit() int {
 		return forwardBatch
 	}
 	if !buf.feedIsStarting() {
-		return readAhead
+		return messagesPerRead
 	}
 	wanted := 0
 	for _, p := range buf.group.polls[domain.Live] {
 		wanted += p.request.limit()
 	}
-	return min(max(wanted, domain.MaxBatch), readAhead)
+	return min(max(wanted, domain.MaxBatch), messagesPerRead)
 }
 
 // closeFeed stops receiving. The consumer remains for the next feed, on any node, or expires.
@@ -190,10 +190,10 @@ func (f *feed) demand() {
 	default:
 		f.ackThrough(f.next - min(f.next, pull.AckWindow+1))
 		f.pulledAt = time.Now()
-		if f.tooLarge || f.buffer.meanSize > domain.MaxMessageSize/2 {
+		if f.tooLarge || f.buffer.cache.meanSize > domain.MaxMessageSize/2 {
 			f.puller.PullOne()
 		} else {
-			f.puller.Pull(readAhead)
+			f.puller.Pull(messagesPerRead)
 		}
 	}
 }
@@ -250,7 +250,7 @@ func (f *feed) position() error {
 		return errors.Join(notCreated, err)
 	}
 	f.positioning, f.puller, f.next, f.acks.sent = false, p, from, from-1
-	f.buffer.recordStoredUpTo(from - 1 + pending)
+	f.buffer.end.recordStored(from - 1 + pending)
 	f.notify()
 	return nil
 }
@@ -289,7 +289,7 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	buf, now := f.buffer, time.Now()
 	last := got.Messages[len(got.Messages)-1].Seq
 	f.next, f.acks.delivery = last+1, got.Delivery
-	buf.recordStoredUpTo(last + got.Pending)
+	buf.end.recordStored(last + got.Pending)
 	if last >= f.missed {
 		f.missed = 0
 	}
@@ -307,24 +307,25 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	buf.group.admit(buf, fresh, verdicts, now)
 	buf.group.coord.node.readByConsumer.Add(int64(len(fresh)))
 	buf.group.coord.recordChange(buf)
+	buf.ahead.failed = false
 	// Only a direct read satisfies an announcement without a sequence.
-	buf.readFailed, buf.shortRead = false, buf.ReadFrom() > buf.lastStored && !buf.lastDirect.Before(buf.announcedAt)
-	if got.Ended || buf.shortRead {
-		buf.lastRead = now
+	buf.ahead.shortRead = buf.ReadFrom() > buf.end.lastStored && !buf.ahead.lastDirect.Before(buf.end.announcedAt)
+	if got.Ended || buf.ahead.shortRead {
+		buf.ahead.lastRead = now
 	}
 }
 
 // await requests messages, waits briefly without Coordinator.mu if some are known to be stored, and reports whether the state has advanced.
 func (f *feed) await() bool {
 	buf, c, from, timeout := f.buffer, f.buffer.group.coord, f.buffer.ReadFrom(), newPullTimeout
-	if f.pulling() && from+readAhead > buf.lastStored {
+	if f.pulling() && from+messagesPerRead > buf.end.lastStored {
 		timeout = lateAfter
 	}
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	for expired := false; buf.ReadFrom() == from; {
 		f.demand()
-		if f.late = f.late || expired; f.late || from > buf.lastStored || !f.usable() {
+		if f.late = f.late || expired; f.late || from > buf.end.lastStored || !f.usable() {
 			return false
 		}
 		woken := make(chan struct{})

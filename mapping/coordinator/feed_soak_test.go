@@ -49,7 +49,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	a.placeDurableOnSpareServer(t)
 	var last uint64
 	for range 10 {
-		last = a.store(t, body, readAhead)
+		last = a.store(t, body, messagesPerRead)
 	}
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.NumPending == last })
 	member, err := cluster.Local().Server(spareServer).Jsz(nil)

@@ -99,7 +99,7 @@ func TestTheAckFloorStopsAtAnUnsettledMessage(t *testing.T) {
 func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-	last := a.store(t, "x", 2*readAhead)
+	last := a.store(t, "x", 2*messagesPerRead)
 	for range pull.MaxCreating {
 		if err := a.node.creating.Acquire(t.Context()); err != nil {
 			t.Fatal(err)
@@ -129,8 +129,8 @@ func TestTheConsumerFollowsASeek(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.passThroughDurable(t, "x")
-	for _, back := range []uint64{5, 2 * readAhead} {
-		last := a.store(t, "x", readAhead+50)
+	for _, back := range []uint64{5, 2 * messagesPerRead} {
+		last := a.store(t, "x", messagesPerRead+50)
 		if _, err := Call(t.Context(), a.Manager, a.q, MethodMove, MoveRequest{Group: a.group, Kind: domain.Live, Seq: last - back}); err != nil {
 			t.Fatal(err)
 		}
@@ -153,7 +153,7 @@ func TestTwoCoordinatorsPullAtOnce(t *testing.T) {
 		b.consume(t, 1, 50*time.Millisecond)
 		return c.NumWaiting == 2 || a.CoordinatorOf(a.q.Ref.Queue) == nil
 	})
-	b.expect(t, "x", first, b.store(t, "x", 3*readAhead))
+	b.expect(t, "x", first, b.store(t, "x", 3*messagesPerRead))
 	b.passThroughDurable(t, "x")
 }
 

@@ -267,9 +267,9 @@ func (f *forwarder) awaitRead() bool {
 	c.mu.Lock()
 	defer c.unlock()
 	buf := f.group.buffer(domain.Live)
-	if buf.reading {
+	if buf.ahead.running {
 		idle := make(chan struct{})
-		buf.whenIdle = append(buf.whenIdle, func() { close(idle) })
+		buf.ahead.whenIdle = append(buf.ahead.whenIdle, func() { close(idle) })
 		c.unlocked(func() {
 			select {
 			case <-idle:
@@ -278,7 +278,7 @@ func (f *forwarder) awaitRead() bool {
 			}
 		})
 	}
-	return len(buf.bodies) > 0
+	return len(buf.cache.bodies) > 0
 }
 
 // startPoll starts a short poll for at most maxCount messages. The caller holds Coordinator.mu.
@@ -417,7 +417,7 @@ func (l *forwardLoad) lowOnMemory() bool { return time.Since(l.lowOnMemoryAt) < 
 
 // wantsFeed reports whether a durable consumer is worth its memory on all nodes. The caller holds Coordinator.mu.
 func (f *forwarder) wantsFeed(now time.Time) bool {
-	return f.group.feed != nil || !f.load.lowOnMemory() && f.load.messages >= readAhead && now.Sub(f.load.since) < 2*feedTick
+	return f.group.feed != nil || !f.load.lowOnMemory() && f.load.messages >= messagesPerRead && now.Sub(f.load.since) < 2*feedTick
 }
 
 // afterBatch frees what the forwarder does not need for its next batch. The caller holds Coordinator.mu.
@@ -427,16 +427,16 @@ func (f *forwarder) afterBatch(buf *readBuffer, settled int, now time.Time) {
 	}
 	f.load.messages += settled
 	buf.ForgetBatches()
-	if f.group.budget() < 2*min(readAhead*(buf.meanSize+bodyOverhead), domain.MaxMessageSize) {
+	if f.group.budget() < 2*min(messagesPerRead*(buf.cache.meanSize+bodyOverhead), domain.MaxMessageSize) {
 		f.load.lowOnMemoryAt = now
 		f.group.dropFeed()
 	}
 	// Reading evicted messages in sequence is cheaper than reading each. A group state that tracks more has searched behind a blocked key.
-	if !buf.reading && buf.Tracked()-buf.Pinned() > len(buf.bodies) && buf.Tracked() <= 2*readAhead {
-		buf.shed(len(buf.bodies))
+	if !buf.ahead.running && buf.Tracked()-buf.Pinned() > len(buf.cache.bodies) && buf.Tracked() <= 2*messagesPerRead {
+		buf.shed(len(buf.cache.bodies))
 	}
 	buf.Compact()
-	if len(buf.bodies) == 0 {
+	if len(buf.cache.bodies) == 0 {
 		buf.dropBodies() // which frees their map
 	}
 	f.group.chargeState()

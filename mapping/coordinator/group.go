@@ -41,8 +41,10 @@ func (g *servedGroup) buffer(kind domain.Kind) *readBuffer {
 	}
 	q := g.coord.Queue
 	buf = &readBuffer{
-		State: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), group: g, queue: q, name: journal.StateName(g.ref.Group, kind), kind: kind,
-		stream: schema.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
+		State: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO),
+		group: g, queue: q, name: journal.StateName(g.ref.Group, kind), kind: kind,
+		stream: schema.StreamName(q.Ref.Queue), filter: ">",
+		cache: messageCache{bodies: make(map[uint64]body)}, onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
 	case domain.Dead:
@@ -82,8 +84,8 @@ func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 }
 
 func (g *servedGroup) applySettings(buf *readBuffer) {
-	if kept := buf.retentionPeriod(); kept != buf.retention {
-		buf.retention = kept
+	if kept := buf.retentionPeriod(); kept != buf.expiry.retention {
+		buf.expiry.retention = kept
 		buf.recheckRetention()
 	}
 	switch {

@@ -84,7 +84,7 @@ func (k *lastKey) recordAll(read []jsclient.Message) {
 
 // toStore returns the runs for the next journal page, or nil if they would not save a successor a read.
 func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
-	if k.Ranges.Count(0) < readAhead || k.unstored < readAhead && !snapshot {
+	if k.Ranges.Count(0) < messagesPerRead || k.unstored < messagesPerRead && !snapshot {
 		return nil
 	}
 	k.unstored = 0
@@ -119,7 +119,7 @@ func (c *Coordinator) canSkipScan(buf *readBuffer, now time.Time) bool {
 	}
 	known := k.Ranges.Count(from)
 	unknown := max(k.last()+1, from) - from - known
-	if unknown > known || known < readAhead && k.checked.IsZero() {
+	if unknown > known || known < messagesPerRead && k.checked.IsZero() {
 		return false
 	}
 	if unknown > 0 && !k.reading {
@@ -139,7 +139,7 @@ func (c *Coordinator) canSkipScan(buf *readBuffer, now time.Time) bool {
 func (c *Coordinator) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(c.base, jsclient.FailoverTimeout)
 	defer cancel()
-	read, _ := c.store.Account.ScanToEnd(ctx, schema.StreamName(c.Queue.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
+	read, _ := c.store.Account.ScanToEnd(ctx, schema.StreamName(c.Queue.Ref.Queue), ">", from, messagesPerRead, domain.MaxMessageSize)
 	c.locked(func() {
 		k := &c.lastKey
 		if k.recordAll(read); !k.Ranges.Has(from) {

@@ -9,13 +9,13 @@ import (
 
 func TestSuccessorFindsKeyMissingFromJournal(t *testing.T) {
 	t.Parallel()
-	for name, behind := range map[string]int{"at the end": 0, "in a gap": readAhead, "in a gap larger than what is known": 2 * announcedBacklog} {
+	for name, behind := range map[string]int{"at the end": 0, "in a gap": messagesPerRead, "in a gap larger than what is known": 2 * announcedBacklog} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, b, inFlight := withAnnouncedBacklog(t, "")
 			a.settle(t, inFlight, 0)
 			a.await(t, 1)
-			a.sendKeyed(t, "", 2*readAhead)
+			a.sendKeyed(t, "", 2*messagesPerRead)
 			a.sendKeyed(t, "quiet", 1)
 			a.sendKeyed(t, "", behind)
 			b.takeOver(t)
@@ -33,7 +33,7 @@ func TestSuccessorDoesNotScanAnnouncedBacklog(t *testing.T) {
 		a, b, inFlight := withAnnouncedBacklog(t, key)
 		a.settle(t, inFlight, 0)
 		a.await(t, 1)
-		a.sendKeyed(t, key, 3*readAhead)
+		a.sendKeyed(t, key, 3*messagesPerRead)
 		b.takeOver(t)
 		b.pollWithoutScan(t, key)
 	}

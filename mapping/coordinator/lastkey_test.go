@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-const announcedBacklog = 10 * readAhead
+const announcedBacklog = 10 * messagesPerRead
 
 // announced returns a FIFO queue with a batch in flight, and an announced backlog of the same key. Announcements of messages
 // with the key "lost" are dropped.
@@ -60,7 +60,7 @@ func (s testNode) pollWithoutScan(t *testing.T, key string) {
 		}
 	}
 	s.withLine(func(buf *readBuffer) {
-		if buf.ReadFrom() > 3*readAhead {
+		if buf.ReadFrom() > 3*messagesPerRead {
 			t.Errorf("with the key %q the coordinator has read %d messages", key, buf.ReadFrom()-1)
 		}
 	})
@@ -71,7 +71,7 @@ func TestSingleKeyFIFOBacklogIsNotScanned(t *testing.T) {
 	for _, key := range []string{"", "noisy"} {
 		a, _, inFlight := withAnnouncedBacklog(t, key)
 		a.pollWithoutScan(t, key)
-		for next := uint64(2); next <= 4*readAhead; { // all messages are still delivered
+		for next := uint64(2); next <= 4*messagesPerRead; { // all messages are still delivered
 			indexes := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
 			a.settle(t, inFlight, indexes[:len(inFlight.Messages)]...)
 			inFlight = a.await(t, len(indexes))

@@ -24,7 +24,7 @@ const (
 	// consumerCost covers a durable consumer, its subscriptions and its assignment on every node.
 	consumerCost = 64 << 10
 
-	// minCapacity is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
+	// minCapacity is how many messages a group may always track. It falls to messagesPerRead if its project alone exceeds the pool.
 	minCapacity = 1000
 	// pressureDivisor divides a group's look-ahead while the node is short of memory.
 	pressureDivisor = 8
@@ -88,7 +88,7 @@ func (buf *readBuffer) allowedCapacity() int {
 	room := int(min(bytes/groupstate.EntryCost, groupstate.MaxKnown))
 	least := minCapacity
 	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
-		least = readAhead
+		least = messagesPerRead
 	}
 	if account.UnderPressure() {
 		room = min(room, buf.Pinned()+max(room/pressureDivisor, least))
@@ -99,8 +99,8 @@ func (buf *readBuffer) allowedCapacity() int {
 // fitCapacity sheds the messages that a group state has read beyond its capacity. No read may be in progress. The caller holds Coordinator.mu.
 func (buf *readBuffer) fitCapacity() {
 	// The margin lets the capacity vary without reads being wasted. A group state that could shed nothing is left alone until it has changed.
-	if room := buf.Capacity(); buf.Tracked() > room+room/4+readAhead && buf.Tracked() != buf.unsheddable {
-		if !buf.shed(max(room-buf.Pinned(), readAhead)) {
+	if room := buf.Capacity(); buf.Tracked() > room+room/4+messagesPerRead && buf.Tracked() != buf.unsheddable {
+		if !buf.shed(max(room-buf.Pinned(), messagesPerRead)) {
 			buf.unsheddable = buf.Tracked()
 		}
 	}
@@ -112,11 +112,12 @@ func (buf *readBuffer) shed(keep int) bool {
 	if !buf.Shed(keep) {
 		return false
 	}
-	buf.recordStoredUpTo(read)
-	buf.endSeen, buf.shortRead, buf.upTo = time.Time{}, false, 0
-	buf.next, buf.withoutBody = nil, nil
-	if buf.refillFrom >= buf.ReadFrom() {
-		buf.refillFrom = 0
+	buf.end.recordStored(read)
+	buf.end.forget()
+	buf.ahead.shortRead, buf.ahead.upTo = false, 0
+	buf.ahead.selected, buf.ahead.withoutBody = nil, nil
+	if buf.cache.refillFrom >= buf.ReadFrom() {
+		buf.cache.refillFrom = 0
 	}
 	buf.dropSettledBodies()
 	if f := buf.group.feed; f != nil && f.buffer == buf {
@@ -187,15 +188,16 @@ func (c *Coordinator) reclaim(short bool) {
 		polled := len(g.polls[domain.Live])+len(g.polls[domain.Dead]) > 0
 		for _, buf := range g.buffers {
 			switch {
-			case buf.reading:
-			case short && !polled && !buf.delivered:
+			case buf.ahead.running:
+			case short && !polled && !buf.cache.used:
 				buf.shed(0)
 			default:
 				buf.fitCapacity()
 			}
 			buf.Compact()
 		}
-		if g.evict(); polled { // a group state that was full may have capacity again
+		g.evict()
+		if polled { // a group state that was full may have capacity again
 			g.recheck()
 		}
 		g.chargeState()

@@ -23,8 +23,8 @@ func (c *Coordinator) announce(last uint64) {
 		if last == 0 {
 			g.newMessages(domain.Live)
 		} else if buf := g.buffers[domain.Live]; buf != nil && last >= buf.ReadFrom() {
-			buf.recordStoredUpTo(last)
-			buf.shortRead = false
+			buf.end.recordStored(last)
+			buf.ahead.shortRead = false
 			g.newMessages()
 		}
 	}

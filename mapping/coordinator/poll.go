@@ -76,15 +76,6 @@ type LeaseOrigin struct {
 	At    int64  `json:"at"` // Unix milliseconds
 }
 
-// leasedBatch returns the response to a poll that gets batch id, without its messages.
-func (buf *readBuffer) leasedBatch(p *poll, id uint64, all []groupstate.Delivery, until int64) LeasedBatch {
-	out := LeasedBatch{Kind: buf.kind, Gen: buf.Gen(), Deadline: until}
-	if p.request.Attempt != 0 {
-		out.Origin = LeaseOrigin{id, buf.Given(id, all[0].Seq)}
-	}
-	return out
-}
-
 type leasedMessage struct {
 	groupstate.Delivery
 	Found jsclient.Message `json:"Found"`
@@ -158,59 +149,6 @@ func (buf *readBuffer) adoptTagFilter(filter groupstate.TagFilter) {
 	if len(filter.Tags) > 0 {
 		buf.dropCache() // polls that left the filter open may have read messages that it rejects
 	}
-}
-
-// repeatAttempt responds with the batch that the poll's attempt has leased, if there is one, and restarts its visibility timeout.
-func (g *servedGroup) repeatAttempt(p *poll, now time.Time) bool {
-	if p.request.Attempt == 0 {
-		return false
-	}
-	for _, buf := range g.buffersFor(p) {
-		if id, ok := buf.Repeatable(p.request.Attempt, now.Add(-domain.AttemptFor).UnixMilli()); ok {
-			all, _ := buf.Leased(id)
-			buf.Repeat(id, min(now.Add(p.request.AckWait).UnixMilli(), buf.Given(id, all[0].Seq)+domain.MaxHold.Milliseconds()))
-			g.coord.changed[buf.name] = buf.State
-			g.repeatBatch(buf, p, id)
-			return true
-		}
-	}
-	return false
-}
-
-// repeatBatch responds to a retried poll with a batch that is in flight. The caller holds Coordinator.mu.
-func (g *servedGroup) repeatBatch(buf *readBuffer, p *poll, id uint64) {
-	all, until := buf.Leased(id)
-	seqs := make([]uint64, len(all))
-	for i, d := range all {
-		seqs[i] = d.Seq
-	}
-	out := buf.leasedBatch(p, id, all, until)
-	g.coord.spawn(func() {
-		ctx, cancel := context.WithTimeout(g.coord.store.Base, jsclient.FailoverTimeout)
-		defer cancel()
-		got, err := g.readBySeq(ctx, buf, seqs)
-		if err != nil {
-			p.respond(LeasedBatch{}, readError(err))
-			return
-		}
-		for _, d := range all {
-			for _, f := range got {
-				if f.Seq == d.Seq {
-					out.Messages = append(out.Messages, leasedMessage{d, f})
-				}
-			}
-		}
-		g.coord.mu.Lock()
-		defer g.coord.unlock()
-		if g.coord.endedBy != nil {
-			p.respond(LeasedBatch{}, peer.ErrElsewhere)
-			return
-		}
-		g.coord.whenJournaled(func(err error) { // the first response may have preceded the write
-			out.Late = p.isLate(until, time.Now().UnixMilli())
-			p.respond(out, err)
-		})
-	})
 }
 
 // isLate reports whether the visibility timeout has expired before the response can be sent. Both times are in Unix milliseconds.

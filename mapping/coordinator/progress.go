@@ -95,8 +95,8 @@ func (c *Coordinator) progress(l ProgressRequest, respond func(Progress, error))
 		reply()
 		return
 	}
-	buf.upTo = buf.LastKnown()
-	buf.whenIdle = append(buf.whenIdle, reply)
+	buf.ahead.upTo = buf.LastKnown()
+	buf.ahead.whenIdle = append(buf.ahead.whenIdle, reply)
 	g.startReading(buf)
 }
 
@@ -258,7 +258,7 @@ func (m *Manager) leftInJournal(ctx context.Context, q *store.Queue, group domai
 	from := p.Floor + 1
 	for _, settled := range p.Ranges {
 		for from < settled[0] {
-			got, err := m.Store.Account.ScanToEnd(ctx, buf.stream, buf.filter, from, readAhead, domain.MaxMessageSize)
+			got, err := m.Store.Account.ScanToEnd(ctx, buf.stream, buf.filter, from, messagesPerRead, domain.MaxMessageSize)
 			if err != nil || len(got) == 0 {
 				return left, int64(buf.Out()), err
 			}

@@ -132,7 +132,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	var size int64
 	c.locked(func() {
 		admitted, wake = p.admits(endpoint)
-		size, probe = int64(p.group.buffer(domain.Live).meanSize), p.breaker.Throttled()
+		size, probe = int64(p.group.buffer(domain.Live).cache.meanSize), p.breaker.Throttled()
 	})
 	if !admitted {
 		return false, wake
@@ -190,8 +190,8 @@ func (p *pusher) next(buf *readBuffer, now time.Time) []uint64 {
 // dispatcher. The caller holds Coordinator.mu.
 func (p *pusher) nextChange(next time.Time) time.Time {
 	for _, buf := range p.lines() {
-		if buf.reading && len(buf.whenIdle) == 0 {
-			buf.whenIdle = append(buf.whenIdle, func() { signal(p.arrived) })
+		if buf.ahead.running && len(buf.ahead.whenIdle) == 0 {
+			buf.ahead.whenIdle = append(buf.ahead.whenIdle, func() { signal(p.arrived) })
 		}
 		if at := time.UnixMilli(buf.Wakes()); buf.Wakes() > 0 && (next.IsZero() || at.Before(next)) {
 			next = at

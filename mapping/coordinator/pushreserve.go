@@ -24,18 +24,17 @@ func (p *pusher) currentReservation() (r reservation) {
 	return r
 }
 
-// useReservation reports whether a new lease of an HTTP target is within the reservations of both writes that a successor may find.
-// If so, it shortens the grant, so that the request ends within them. The caller holds Coordinator.mu.
-func (g *servedGroup) useReservation(grant *LeasedBatch, now time.Time) bool {
+// reservedDeadline reports whether a new lease of an HTTP target is within the reservations of both writes that a successor may find.
+// If so, it returns a deadline by which the request ends within them, and otherwise the lease's own. The caller holds Coordinator.mu.
+func (g *servedGroup) reservedDeadline(deadline int64, now time.Time) (until int64, reserved bool) {
 	p := g.pusher()
 	if p == nil || g.coord.Queue.Mode != domain.Normal || g.gate.isSlow() {
-		return false
+		return deadline, false
 	}
 	needed := max(g.inFlight(), len(p.requests)+1) // a skip or a seek ends a lease, but not its request
-	until := min(grant.Deadline, p.stored.until, p.writing.until)
+	until = min(deadline, p.stored.until, p.writing.until)
 	if needed > min(p.stored.leases, p.writing.leases) || time.UnixMilli(until).Sub(now) < p.current.Timeout+pushLeaseMargin/2 {
-		return false
+		return deadline, false
 	}
-	grant.Deadline = until
-	return true
+	return until, true
 }

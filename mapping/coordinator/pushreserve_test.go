@@ -45,9 +45,9 @@ func TestARequestUsesOnlyAReservationThatOutlastsIt(t *testing.T) {
 		g.gate.configure(domain.DeliveryPolicy{MaxInFlight: 4, Rate: c.rate}, now)
 		g.forwarder = &forwarder{group: g, http: &pusher{stored: c.stored, writing: c.writing, current: &pushTarget{HTTPTarget: domain.HTTPTarget{Timeout: timeout}}}}
 		g.forwarder.http.requests = make([]*pushRequest, c.running)
-		grant := LeasedBatch{Deadline: leasedAgo(0)}
-		if used := g.useReservation(&grant, now); used != (c.want != 0) || used && grant.Deadline != c.want || !used && grant.Deadline != leasedAgo(0) {
-			t.Errorf("%s: used is %v, with the deadline %d; want %d", name, used, grant.Deadline, c.want)
+		deadline, used := g.reservedDeadline(leasedAgo(0), now)
+		if used != (c.want != 0) || used && deadline != c.want || !used && deadline != leasedAgo(0) {
+			t.Errorf("%s: used is %v, with the deadline %d; want %d", name, used, deadline, c.want)
 		}
 	}
 }

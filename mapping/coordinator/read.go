@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -16,8 +15,8 @@ import (
 )
 
 const (
-	// readAhead is how many messages are read at once, and so about how many are cached for each active group.
-	readAhead = 200
+	// messagesPerRead is how many messages are read at once, and so about how many are cached for each active group.
+	messagesPerRead = 200
 	// keyedAhead is how many messages are cached for a FIFO queue with group keys, so that each key has some.
 	keyedAhead = 2000
 	// maxScanReads limits the consecutive reads that scan for other keys behind a backlog. The next poll continues the scan.
@@ -27,67 +26,6 @@ const (
 	// bodiesAtOnce limits a read by sequence, because the messages may be much larger than the previous ones.
 	bodiesAtOnce = domain.MaxBatch + 1
 )
-
-// startReading starts readLoop unless it is running. The caller holds Coordinator.mu.
-func (g *servedGroup) startReading(buf *readBuffer) {
-	if !buf.reading {
-		buf.reading = true
-		g.coord.spawn(func() { g.readLoop(buf) })
-	}
-}
-
-// readLoop reads until the group state needs nothing more. It holds Coordinator.mu except during each read.
-func (g *servedGroup) readLoop(buf *readBuffer) {
-	c := g.coord
-	c.mu.Lock()
-	defer c.unlock()
-	g.readWhileNeeded(buf)
-	buf.reading = false
-	for _, f := range buf.whenIdle {
-		f()
-	}
-	buf.whenIdle = nil
-	if g.hasOverduePoll() {
-		g.serve()
-	}
-}
-
-func (g *servedGroup) readWhileNeeded(buf *readBuffer) {
-	c := g.coord
-	for reads, sequential := 1, false; c.endedBy == nil; reads++ {
-		if from := buf.ReadFrom(); from > buf.upTo {
-			if buf.fitCapacity(); buf.ReadFrom() < from {
-				g.serve() // shedding has discarded the reads that the waiting polls need
-			}
-		}
-		// A prefetch or refill alternates with reads by sequence, so that neither starves the other.
-		sequential = len(buf.withoutBody) == 0 || (buf.prefetch || buf.wantsRefill) && !sequential
-		var err error
-		switch {
-		case !sequential:
-			err = g.readBodies(buf)
-		case buf.wantsRefill:
-			err = g.refill(buf)
-		case buf.prefetch || buf.wantsMore || buf.ReadFrom() <= buf.upTo && buf.mayHaveUnread():
-			err = g.readNext(buf)
-			buf.prefetch = false
-		default:
-			return
-		}
-		if buf.readFailed = err != nil; buf.readFailed {
-			c.store.LimitedLog.Warn(c.store.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), store.ErrAttr(err))
-			buf.withoutBody, buf.wantsMore = nil, false
-			g.failPolls(buf.pollKind(), readError(err))
-			return
-		}
-		c.recordChange(buf)
-		buf.withoutBody, buf.wantsMore = nil, false
-		g.serve()
-		if buf.isRoundRobin() && reads < maxScanReads && buf.canReadMore() && len(buf.whenIdle) == 0 {
-			buf.wantsMore = true
-		}
-	}
-}
 
 // withoutLock releases Coordinator.mu, which the caller holds, runs read, and locks it again. The group may have been reset or deleted
 // meanwhile, so callers must recheck the state that they rely on.
@@ -102,13 +40,23 @@ func (c *Coordinator) withoutLock(read func(context.Context) error) (err error) 
 
 // readNext reads the next messages of the stream into the group state. The caller holds Coordinator.mu, which is released during the read.
 func (g *servedGroup) readNext(buf *readBuffer) error {
-	if buf.kind == domain.Live && (!buf.mayHaveUnread() || g.feed != nil && g.feed.await()) {
+	if buf.kind != domain.Live {
+		return g.readDirectly(buf)
+	}
+	if !buf.mayHaveUnread() {
 		return nil
+	}
+	if g.feed != nil {
+		advanced := g.feed.await()
+		if advanced {
+			return nil
+		}
 	}
 	return g.readDirectly(buf)
 }
 
-// readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases Coordinator.mu.
+// readDirectly reads the next messages into the group state without the durable consumer, which may deliver the same ones meanwhile.
+// It releases Coordinator.mu during the read.
 func (g *servedGroup) readDirectly(buf *readBuffer) error {
 	c, from, limit, started := g.coord, buf.ReadFrom(), buf.directLimit(), time.Now()
 	var got []jsclient.Message
@@ -125,10 +73,10 @@ func (g *servedGroup) readDirectly(buf *readBuffer) error {
 		return err
 	}
 	got = got[:evaluated]
-	buf.lastRead, buf.shortRead = started, len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
-	buf.lastDirect = started
+	buf.ahead.lastRead, buf.ahead.lastDirect = started, started
+	buf.ahead.shortRead = len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
 	if len(got) == 0 {
-		buf.recordEnd(started)
+		buf.end.recordEmptyRead(started)
 	}
 	got = buf.unread(got)
 	buf.countDirect(len(got))
@@ -167,8 +115,8 @@ func (g *servedGroup) admit(buf *readBuffer, got []jsclient.Message, verdicts fi
 		buf.Read(f.Seq, buf.keyOf(f), buf.kind != domain.Live || wantsTags(buf, f) && !verdicts.rejected[f.Seq], buf.dueOf(f, started))
 	}
 	buf.recordReplacedFilter(verdicts)
-	buf.cache(got)
-	if buf.refillFrom != 0 { // the capacity is needed for earlier messages
+	buf.cacheMessages(got)
+	if buf.cache.refillFrom != 0 { // the capacity is needed for earlier messages
 		for _, f := range got {
 			buf.dropBody(f.Seq)
 		}
@@ -178,7 +126,7 @@ func (g *servedGroup) admit(buf *readBuffer, got []jsclient.Message, verdicts fi
 // readBodies reads known messages that are not cached, about as many as fit into two responses. It releases Coordinator.mu during the read.
 func (g *servedGroup) readBodies(buf *readBuffer) error {
 	c, gen, started := g.coord, buf.Gen(), time.Now()
-	wanted := slices.Clone(buf.withoutBody[:min(len(buf.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(buf.meanSize+1))])
+	wanted := slices.Clone(buf.ahead.withoutBody[:min(len(buf.ahead.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(buf.cache.meanSize+1))])
 	if skipped, err := g.skipExpired(buf); skipped || err != nil {
 		return err
 	}
@@ -193,9 +141,9 @@ func (g *servedGroup) readBodies(buf *readBuffer) error {
 	if err != nil || buf.Gen() != gen {
 		return err
 	}
-	buf.lastRead, buf.shortRead = started, false
+	buf.ahead.lastRead, buf.ahead.shortRead = started, false
 	buf.countDirect(min(len(got), len(wanted)))
-	buf.cache(got)
+	buf.cacheMessages(got)
 	buf.dropMissing(wanted, got, started)
 	if first > 0 { // discovering expiry batch by batch could take hours
 		buf.Purged(first - 1)
@@ -204,12 +152,12 @@ func (g *servedGroup) readBodies(buf *readBuffer) error {
 	return nil
 }
 
-// cache keeps waiting messages, except those admitted before a tag filter that rejects them. The next serve enforces the budget.
-func (buf *readBuffer) cache(got []jsclient.Message) {
+// cacheMessages keeps waiting messages, except those admitted before a tag filter that rejects them. The next serve enforces the budget.
+func (buf *readBuffer) cacheMessages(got []jsclient.Message) {
 	if len(got) == 0 {
 		return
 	}
-	buf.meanSize = sizeOf(got) / len(got)
+	buf.cache.meanSize = sizeOf(got) / len(got)
 	now := time.Now()
 	for _, f := range got {
 		if schema.Undelayed(f) {

@@ -35,14 +35,14 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-	a.sendKeyed(t, "noisy", 10*readAhead)
+	a.sendKeyed(t, "noisy", 10*messagesPerRead)
 	a.sendKeyed(t, "quiet", 1)
 	a.consume(t, 1, 10*time.Second)
 	c := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string { // the consumer works on its message
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.groups[a.group].buffer(domain.Live).reading {
+		if c.groups[a.group].buffer(domain.Live).ahead.running {
 			return "the coordinator reads"
 		}
 		return ""

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"slices"
 	"time"
 
 	"dms/mapping/domain"
@@ -12,41 +11,23 @@ import (
 // readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Coordinator.mu guards it, and its
 // methods expect the caller to hold that lock unless they say otherwise.
 type readBuffer struct {
-	*groupstate.State
+	*groupstate.State // which messages wait, are in flight or are settled; the only part that is journaled
+
 	group  *servedGroup
 	queue  *store.Queue
-	name   string // see journal.StateName
+	name   string // of the state in the journal
 	kind   domain.Kind
-	stream string
-	filter string
+	stream string // that stores the messages
+	filter string // the subjects of the group's messages in that stream
 
-	bodies           map[uint64]body // see cache.go
-	meanSize         int             // of the payloads of the latest read
-	delivered        bool            // since the last sweep
-	next             []uint64        // the batch last selected for a poll
-	withoutBody      []uint64        // messages of the next batch that are not cached
-	wantsMore        bool            // new messages must be read
-	prefetch         bool            // the same, although retries fill every batch
-	refillFrom       uint64          // the first sequence that was read but did not fit into the cache; 0 if none
-	wantsRefill      bool
-	upTo             uint64        // read at least up to this sequence
-	endSeen          time.Time     // when the end of the stream was reached; zero if there may be more messages
-	announcedAt      time.Time     // when new messages were last announced without their sequence
-	lastStored       uint64        // the highest sequence that was announced, or reported by the consumer
-	storedNoted      time.Time     // when that last happened
-	lastDirect       time.Time     // when the latest successful sequential direct read began
-	lastRead         time.Time     // when the latest successful read began
-	lastEnd          time.Time     // when the latest read began that found no more messages
-	oldestSeen       time.Time     // when a read last found the oldest message
-	retention        time.Duration // as last applied
-	retentionChanged time.Time     // see recheckRetention; zero once the oldest message was found again
-	reading          bool
-	readFailed       bool     // the last read failed
-	shortRead        bool     // the last read returned few messages
-	whenIdle         []func() // called when reading ends
-	unsheddable      int      // see fitCapacity
-	deadLettering    bool
-	onDeadLettered   map[uint64][]func() // called once the message has been dead-lettered
+	cache  messageCache // the contents of waiting messages
+	ahead  readAhead    // what must be read next, and how the latest reads went
+	end    streamEnd    // whether the stream may have unread messages
+	expiry expiryCheck  // when to check that the oldest message is still stored
+
+	unsheddable    int                 // how many messages the state tracked when it last could shed none
+	deadLettering  bool                // deadLetterAll is running
+	onDeadLettered map[uint64][]func() // called once the message has been dead-lettered
 }
 
 // isRoundRobin reports whether delivery is round-robin across group keys. A key with few messages may then lie behind one
@@ -55,6 +36,7 @@ func (buf *readBuffer) isRoundRobin() bool {
 	return buf.Keyed() && buf.kind == domain.Live && buf.queue.Mode == domain.Normal && buf.group.forwarder == nil && buf.Capacity() > minCapacity
 }
 
+// pollKind returns the kind of the polls that get these messages. Redriven messages go to the polls for live ones.
 func (buf *readBuffer) pollKind() domain.Kind {
 	if buf.kind == domain.Dead {
 		return domain.Dead
@@ -62,92 +44,52 @@ func (buf *readBuffer) pollKind() domain.Kind {
 	return domain.Live
 }
 
+// canReadMore reports whether a read may find new messages, and the group state has the capacity for them.
 func (buf *readBuffer) canReadMore() bool { return buf.mayHaveUnread() && !buf.Full() }
 
+// mayHaveUnread reports whether the stream may have messages at or after the read position.
 func (buf *readBuffer) mayHaveUnread() bool {
-	return buf.endSeen.IsZero() || buf.ReadFrom() <= buf.lastStored
+	return buf.end.reachedAt.IsZero() || buf.ReadFrom() <= buf.end.lastStored
 }
 
-// isScanning reports whether the poll has no messages yet, and no read has reached the end of the stream since it arrived.
-func (buf *readBuffer) isScanning(p *poll) bool {
-	return buf.wantsMore && len(buf.next) == 0 && buf.lastEnd.Before(p.arrivedAt)
+// streamEnd is what a group state knows about the end of its stream, from its own reads and from announcements of new messages.
+type streamEnd struct {
+	reachedAt     time.Time // when the read began that reached the end; zero if there may be more messages
+	lastEmptyRead time.Time // when the latest read began that found no more messages, even if more were announced meanwhile
+	announcedAt   time.Time // when new messages were last announced without their sequence
+	lastStored    uint64    // the highest sequence that was announced, or reported by the durable consumer
+	lastStoredAt  time.Time // when a sequence was last announced or reported
 }
 
-// wantsReadAhead reports whether more messages should be read before a poll has to wait for them.
-func (buf *readBuffer) wantsReadAhead() bool {
-	switch {
-	case !buf.Keyed() || buf.group.forwarder != nil:
-		return len(buf.bodies) < readAhead/2 && buf.group.hasCapacity() && !buf.feedIsStarting()
-	case buf.isRoundRobin():
-		return true
+// forget makes the next poll read the stream, because it may have more messages.
+func (e *streamEnd) forget() { e.reachedAt = time.Time{} }
+
+// forgetIfStale forgets an end that was reached so long ago that an announcement may have been lost since.
+func (e *streamEnd) forgetIfStale(now time.Time) {
+	if now.Sub(e.reachedAt) >= recheck {
+		e.forget()
 	}
-	return len(buf.bodies) < keyedAhead && buf.group.hasCapacity()
 }
 
-// hasEnoughAhead reports whether the next batches of one group key need no read.
-func (buf *readBuffer) hasEnoughAhead() bool {
-	return len(buf.bodies) >= readAhead/2 || buf.group.cached >= buf.group.budget()/2
+// recordAnnounced records that the stream has new messages whose sequences are unknown.
+func (e *streamEnd) recordAnnounced(now time.Time) {
+	e.forget()
+	e.announcedAt = now
 }
 
-// inMemory returns the messages before the first one that is not cached.
-func (buf *readBuffer) inMemory(seqs []uint64) []uint64 {
-	for i, seq := range seqs {
-		if _, has := buf.bodies[seq]; !has {
-			return seqs[:i]
-		}
-	}
-	return seqs
+// recordStored records that the stream has messages up to seq.
+func (e *streamEnd) recordStored(seq uint64) {
+	e.lastStored = max(e.lastStored, seq)
+	e.lastStoredAt = time.Now()
 }
 
-// nextBatch selects the next batch for a poll. If wait is true, messages must be read first.
-func (buf *readBuffer) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bool) {
-	buf.next, buf.withoutBody, buf.wantsMore = nil, buf.withoutBody[:0], false
-	if buf.Held(now.UnixMilli()) {
-		return nil, false
+// recordEmptyRead records that a read found no more messages. That proves nothing about those that were announced after it started.
+func (e *streamEnd) recordEmptyRead(started time.Time) {
+	e.lastEmptyRead = started
+	if started.After(e.lastStoredAt) {
+		e.lastStored = 0 // any unread messages up to there have expired or were purged
 	}
-	limit := buf.group.batchLimit(p, now)
-	if pusher := buf.group.pusher(); pusher != nil && p.underPolicy() {
-		seqs = pusher.next(buf, now)
-	} else {
-		seqs = buf.Next(now.UnixMilli(), limit)
-	}
-	buf.next = seqs
-	if oldest, at := buf.nextExpiryCheck(); oldest != 0 && !now.Before(at) {
-		if !slices.Contains(seqs, oldest) {
-			buf.withoutBody = append(buf.withoutBody, oldest)
-		} else if !buf.retentionChanged.IsZero() {
-			buf.dropBody(oldest)
-		}
-	}
-	size := 0
-	for i, seq := range seqs {
-		f, has := buf.bodies[seq]
-		if !has || buf.mayHaveExpired(f, p, now) {
-			buf.dropBody(seq)
-			buf.withoutBody = append(buf.withoutBody, seq)
-			continue
-		}
-		if size += len(f.Payload); i > 0 && size > domain.MaxMessageSize {
-			buf.next = seqs[:i+1] // the last one shows where the batch ends
-			return seqs[:i], len(buf.withoutBody) > 0
-		}
-	}
-	buf.wantsMore = len(seqs) < limit && buf.canReadMore()
-	// A poll accepts a partial batch at the end of the queue, and does not wait for the end of a backlog either.
-	return seqs, len(buf.withoutBody) > 0 || buf.wantsMore && !((buf.shortRead || buf.HasBacklog()) && len(seqs) > 0)
-}
-
-func (buf *readBuffer) recordStoredUpTo(seq uint64) {
-	buf.lastStored, buf.storedNoted = max(buf.lastStored, seq), time.Now()
-}
-
-// recordEnd records that a read found no more messages. That does not count if new ones were announced meanwhile.
-func (buf *readBuffer) recordEnd(started time.Time) {
-	buf.lastEnd = started
-	if started.After(buf.storedNoted) {
-		buf.lastStored = 0 // any unread messages up to there have expired or were purged
-	}
-	if started.After(buf.announcedAt) {
-		buf.endSeen = started
+	if started.After(e.announcedAt) {
+		e.reachedAt = started
 	}
 }

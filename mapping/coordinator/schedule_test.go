@@ -32,8 +32,8 @@ func (s testNode) awaitLine(t *testing.T, met func(*readBuffer) bool) {
 	t.Helper()
 	enginetest.Wait(t, func() (problem string) {
 		s.withLine(func(buf *readBuffer) {
-			if buf.reading || !met(buf) {
-				problem = fmt.Sprintf("the line is at %d, reading: %t", buf.ReadFrom(), buf.reading)
+			if buf.ahead.running || !met(buf) {
+				problem = fmt.Sprintf("the line is at %d, reading: %t", buf.ReadFrom(), buf.ahead.running)
 			}
 		})
 		return problem
@@ -144,7 +144,7 @@ func TestAShortPollFindsAnUnannouncedMessage(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	a.storeSilently(t, domain.Message{Payload: []byte("m")})
-	a.withLine(func(buf *readBuffer) { buf.endSeen = time.Now().Add(-recheck) })
+	a.withLine(func(buf *readBuffer) { buf.end.reachedAt = time.Now().Add(-recheck) })
 	if got := a.consume(t, 1, 0).bodies(); len(got) != 1 {
 		t.Errorf("received %v", got)
 	}
@@ -156,7 +156,7 @@ func TestAShortPollSearchesBehindABlockedKey(t *testing.T) {
 	a.sendKeyed(t, "held", 1)
 	a.await(t, 1)
 	a.awaitLine(t, func(*readBuffer) bool { return true })
-	a.sendKeyed(t, "held", 3*readAhead)
+	a.sendKeyed(t, "held", 3*messagesPerRead)
 	a.sendKeyed(t, "other", 1)
 	for {
 		start := time.Now()
@@ -186,7 +186,7 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 		left -= len(got.Messages)
 		size := 0
 		a.withLine(func(buf *readBuffer) {
-			for _, b := range buf.bodies {
+			for _, b := range buf.cache.bodies {
 				size += len(b.Payload)
 			}
 		})

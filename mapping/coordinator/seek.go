@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"time"
 
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
@@ -52,5 +51,5 @@ func (c *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 // dropCache empties the group state's cache, so that the messages are read again. Their delivery state stays.
 func (buf *readBuffer) dropCache() {
 	buf.dropBodies()
-	buf.endSeen = time.Time{}
+	buf.end.forget()
 }

@@ -19,9 +19,9 @@ func (s testNode) seekTo(t *testing.T, seq uint64) {
 func TestBackwardSeekDuringReadSkipsNothing(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-	a.send(t, slices.Repeat([]string{"m"}, readAhead+10)...)
+	a.send(t, slices.Repeat([]string{"m"}, messagesPerRead+10)...)
 	for range 20 {
-		for next := uint64(1); next <= readAhead/2+1; { // the last poll starts another read
+		for next := uint64(1); next <= messagesPerRead/2+1; { // the last poll starts another read
 			got := a.consume(t, domain.MaxBatch, 5*time.Second).Messages
 			if len(got) == 0 {
 				t.Fatalf("message %d does not come", next)

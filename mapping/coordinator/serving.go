@@ -13,9 +13,6 @@ import (
 // recheck is how often a coordinator checks for new messages while a poll waits, in case an announcement was lost.
 const recheck = 5 * time.Second
 
-// maxScanWait is how long after its arrival a short poll may wait for the scan for a deliverable message.
-const maxScanWait = 3 * time.Second
-
 // Default reasons for failed attempts.
 const (
 	reasonExpired = "visibility timeout expired"
@@ -30,33 +27,22 @@ func (g *servedGroup) serve() {
 	now := time.Now()
 	for _, buf := range g.buffers {
 		g.applySettings(buf)
-		before := buf.Out()
-		buf.Tick(now.UnixMilli(), reasonExpired)
-		if buf.Out() != before {
-			g.coord.recordChange(buf)
-		}
+		g.expireLeases(buf, now)
 		g.startDeadLettering(buf)
 	}
 	for kind, polls := range g.polls {
-		var left []*poll
-		queued := false // an earlier poll waits for messages
+		var waiting []*poll
+		hasTurn := true // polls get new messages in order of arrival
 		for _, p := range polls {
-			switch held := g.batchLimit(p, now) == 0; {
-			case p.request.sender != nil && p.request.sender.Err() != nil:
-				p.respond(LeasedBatch{}, peer.ErrNotApplied) // if the node is alive after all, it retries
-			case g.repeatAttempt(p, now): // also if the earlier poll got its batch only now
-			case held && now.Before(p.until):
-				left = append(left, p)
-			case held:
-				p.respond(LeasedBatch{}, nil)
-			case !queued && g.deliverTo(p, now): // in order of arrival
-			case now.Before(p.until) || g.awaitsRead(p):
-				left, queued = append(left, p), true
-			default:
-				p.respond(LeasedBatch{}, g.emptyPollError(p))
+			state := g.servePoll(p, hasTurn, now)
+			if state != pollEnded {
+				waiting = append(waiting, p)
+			}
+			if state == waitsForMessages {
+				hasTurn = false
 			}
 		}
-		g.polls[kind] = left
+		g.polls[kind] = waiting
 	}
 	g.evict()
 	g.chargeState()
@@ -65,89 +51,59 @@ func (g *servedGroup) serve() {
 	g.setTimer(now)
 }
 
-// deliverTo leases a batch to a poll, and responds. If no messages are cached, it starts a read and returns false.
-func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
-	for _, buf := range g.buffersFor(p) {
-		if buf.InGrace() {
-			buf.EndGrace(now.UnixMilli())
-			g.startDeadLettering(buf)
-		}
-		seqs, wait := buf.nextBatch(p, now)
-		if buf.kind != domain.Dead {
-			g.prefetchFresh(now)
-		}
-		if wait && len(seqs) == 0 && g.coord.canSkipScan(buf, now) {
-			buf.wantsMore, wait = false, len(buf.withoutBody) > 0
-		}
-		if wait {
-			g.startReading(buf)
-			if now.Before(p.until) || g.awaitsRead(p) {
-				return false
-			}
-			if buf.kind == domain.Redriven && buf.Ordered() && buf.isScanning(p) {
-				return false // a live message could overtake an unread redriven one
-			}
-			seqs = buf.inMemory(seqs) // the poll has timed out, so it gets a partial batch
-		}
-		if len(seqs) == 0 && buf.BlocksPeer() && buf.mayHaveUnread() {
-			return false // a live message could overtake a redriven one that there is no capacity for
-		}
-		if len(seqs) == 0 {
-			continue
-		}
-		if g.awaitsEarlyWrite(buf, now) {
-			return false
-		}
-		g.ackSpeed.prompt = false
-		deadline := now.Add(p.request.AckWait).UnixMilli()
-		if p.request.ReleaseOnTimeout {
-			buf.Lend(p.request.Batch.number(), now.UnixMilli(), deadline, seqs)
-		} else {
-			buf.Lease(p.request.Attempt, p.request.Batch.number(), now.UnixMilli(), deadline, seqs)
-		}
-		out := g.grantBatch(buf, p, deadline)
-		needsJournal := g.chargeLease(buf, p, len(seqs), now)
-		mayPrecede := buf.kind == domain.Live && (g.coord.Queue.Mode == domain.Normal || g.forwarder != nil) && g.coord.isExclusive(now) && !g.coord.writesThrough()
-		if mayPrecede && (!needsJournal || g.useReservation(&out, now)) {
-			g.recordUnsavedLeases(buf, len(seqs))
-			g.coord.early.attempts = 0
-			g.ackSpeed.responded.Store(now.UnixMilli())
-			p.respond(out, nil)
-		} else {
-			g.coord.changed[buf.name] = buf.State
-			g.coord.whenJournaled(func(err error) {
-				journaled := time.Now().UnixMilli()
-				out.Late = p.isLate(deadline, journaled)
-				g.ackSpeed.responded.Store(journaled)
-				p.respond(out, err)
-			})
-		}
-		g.startRefill(buf)
-		if buf.wantsReadAhead() && buf.canReadMore() {
-			buf.wantsMore = true
-			g.startReading(buf)
-		}
-		return true
-	}
-	return false
-}
-
-// prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a read.
-func (g *servedGroup) prefetchFresh(now time.Time) {
-	if buf := g.buffer(domain.Live); buf.NeedsFresh() && buf.canReadMore() && !g.coord.canSkipScan(buf, now) {
-		buf.prefetch = true
-		g.startReading(buf)
+// expireLeases ends the deliveries whose visibility timeout has expired.
+func (g *servedGroup) expireLeases(buf *readBuffer, now time.Time) {
+	before := buf.Out()
+	buf.Tick(now.UnixMilli(), reasonExpired)
+	if buf.Out() != before {
+		g.coord.recordChange(buf)
 	}
 }
 
-// awaitsRead reports whether a poll must outlast its timeout for a read in progress: no read has succeeded since it arrived,
-// or the read may return messages for it. An empty response would be wrong while the stream is unreadable.
-func (g *servedGroup) awaitsRead(p *poll) bool {
-	return slices.ContainsFunc(g.buffersFor(p), func(buf *readBuffer) bool {
-		return buf.reading && (buf.lastRead.Before(p.arrivedAt) || len(buf.withoutBody) > 0 || buf.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
-	})
+// pollState is what has become of a poll when it was served.
+type pollState int
+
+const (
+	pollEnded        pollState = iota // it has its response, or gets it after a read or a journal write
+	waitsForPolicy                    // the delivery policy holds it back; later polls that bypass the policy may overtake it
+	waitsForMessages                  // later polls wait behind it
+)
+
+// servePoll responds to a poll, or returns why it must keep waiting. Without hasTurn, an earlier poll waits for messages, so
+// this one gets no new ones.
+func (g *servedGroup) servePoll(p *poll, hasTurn bool, now time.Time) pollState {
+	if p.request.sender != nil && p.request.sender.Err() != nil { // the node that sent the poll is down
+		p.respond(LeasedBatch{}, peer.ErrNotApplied) // if it is alive after all, it retries
+		return pollEnded
+	}
+	// This is checked on every pass, because the poll that this one repeats may have got its batch only now.
+	if buf, id := g.batchOfAttempt(p, now); buf != nil {
+		g.repeatAttempt(buf, p, id, now)
+		return pollEnded
+	}
+	timedOut := !now.Before(p.until)
+	if g.batchLimit(p, now) == 0 {
+		if !timedOut {
+			return waitsForPolicy
+		}
+		p.respond(LeasedBatch{}, nil)
+		return pollEnded
+	}
+	if hasTurn {
+		buf, seqs := g.chooseBatch(p, now)
+		if len(seqs) > 0 {
+			g.deliver(buf, p, seqs, now)
+			return pollEnded
+		}
+	}
+	if !timedOut || g.awaitsRead(p) {
+		return waitsForMessages
+	}
+	p.respond(LeasedBatch{}, g.emptyPollError(p))
+	return pollEnded
 }
 
+// hasOverduePoll reports whether a poll has timed out without a response, because it waits for a read.
 func (g *servedGroup) hasOverduePoll() bool {
 	now := time.Now()
 	for _, polls := range g.polls {
@@ -162,7 +118,7 @@ func (g *servedGroup) hasOverduePoll() bool {
 func (g *servedGroup) emptyPollError(p *poll) error {
 	for _, buf := range g.buffersFor(p) {
 		switch {
-		case buf.readFailed:
+		case buf.ahead.failed:
 			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
 		case buf.Ordered() && !buf.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
 		case buf.backsOff() && buf.HasDelayed(): // the policy holds back the messages that fill the group state
@@ -175,24 +131,12 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 	return nil
 }
 
-// grantBatch returns the response for a leased batch, and removes its messages from the cache.
-func (g *servedGroup) grantBatch(buf *readBuffer, p *poll, deadline int64) LeasedBatch {
-	buf.delivered = true
-	all, _ := buf.Leased(p.request.Batch.number())
-	out := buf.leasedBatch(p, p.request.Batch.number(), all, deadline)
-	for _, d := range all {
-		out.Messages = append(out.Messages, leasedMessage{d, buf.bodies[d.Seq].Message})
-		buf.dropBody(d.Seq)
-	}
-	buf.recordSources(out.Messages)
-	return out
-}
-
 // setTimer schedules serve for the next expiry of a visibility timeout or a poll, or for the next token of the rate.
 func (g *servedGroup) setTimer(now time.Time) {
 	next := time.Duration(0)
 	sooner := func(d time.Duration) {
-		if d = max(d, time.Millisecond); next == 0 || d < next {
+		d = max(d, time.Millisecond)
+		if next == 0 || d < next {
 			next = d
 		}
 	}
@@ -228,10 +172,9 @@ func (g *servedGroup) setTimer(now time.Time) {
 
 // recheck serves the group, and checks for new messages unless it has done so recently.
 func (g *servedGroup) recheck() {
+	now := time.Now()
 	for _, buf := range g.buffers {
-		if time.Since(buf.endSeen) >= recheck {
-			buf.endSeen = time.Time{}
-		}
+		buf.end.forgetIfStale(now)
 	}
 	g.serve()
 }
@@ -241,10 +184,12 @@ func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	now := time.Now()
 	for kind, buf := range g.buffers {
 		if slices.Contains(kinds, kind) {
-			buf.endSeen, buf.announcedAt = time.Time{}, now
-			buf.shortRead = buf.shortRead && kind != domain.Live // the consumer may have delivered only some of them
-		} else if now.Sub(buf.endSeen) >= recheck {
-			buf.endSeen = time.Time{}
+			buf.end.recordAnnounced(now)
+			if kind == domain.Live {
+				buf.ahead.shortRead = false // the consumer may have delivered only some of them
+			}
+		} else {
+			buf.end.forgetIfStale(now)
 		}
 	}
 	if g.forwarder != nil {

@@ -229,7 +229,7 @@ func (c *Coordinator) writesThrough() bool {
 
 // A coordinator may deliver ahead of the journal only shortly after a write, and a quiet queue has had none. So a sender
 // announces its message before it stores it, and the coordinator writes an empty page concurrently. The lease then shares the
-// page of its acknowledgement. This is only an optimization: deliverTo alone decides whether a response may precede its lease.
+// page of its acknowledgement. This is only an optimization: deliver alone decides whether a response may precede its lease.
 
 // After maxMisses early writes without a delivery ahead of the journal, as on slow storage, only one in retryEvery is made.
 const (
