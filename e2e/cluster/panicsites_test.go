@@ -24,7 +24,7 @@ var coordinatorSites = []panicSite{
 	{"acknowledgement", "mapping/coordinator/settle.go", "	g := c.group(request.Group)\n", "c.store.ID", "buf := c.group(request.Group).buffer(domain.Live); " + skipAll},
 	{"read", "mapping/coordinator/read.go", "	buf.cacheMessages(got)\n	if buf.cache.refillFrom != 0 {", "g.ref.Project", skipAll},
 	{"timer", "mapping/coordinator/writer.go", "			c.lazyTimer = nil\n", "c.store.ID", "for _, buf := range c.liveBuffers { " + skipAll + " }"},
-	{"writer", "mapping/coordinator/writer.go", "			err = c.journal.Write(more, lines, pageHeader)\n", "c.store.ID", ""},
+	{"writer", "mapping/coordinator/writer.go", "			err = c.journal.Write(more, states, pageHeader)\n", "c.store.ID", ""},
 	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = c.journal.TakeOver(", "c.store.ID", ""},
 	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.buffer.filterRead(got.Messages)\n", "f.buffer.group.ref.Project", ""},
 	{"push", "mapping/coordinator/pushrequest.go", "	result := c.node.Targets.Pushing.Pusher.Push(", "c.store.ID", ""},

@@ -37,97 +37,97 @@ type pendingConfirmation struct {
 
 // ConfirmDeliveryLater confirms to the coordinator within about a second, unless cancelled, that a batch has reached its client.
 func (m *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
-	c, after := &m.confirmer, min(confirmAfter, ackWait/4)
+	d, after := &m.confirmer, min(confirmAfter, ackWait/4)
 	id := b.Batch
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.all == nil {
-		c.all = make(map[BatchID]pendingConfirmation)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.all == nil {
+		d.all = make(map[BatchID]pendingConfirmation)
 	}
-	c.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
-	if !c.running {
-		c.running = true
-		c.manager.Store.Spawn(panics.Retrying(c.manager.Store.Base, c.manager.Store.Log, "delivery confirmation", c.confirmLoop))
+	d.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
+	if !d.running {
+		d.running = true
+		d.manager.Store.Spawn(panics.Retrying(d.manager.Store.Base, d.manager.Store.Log, "delivery confirmation", d.confirmLoop))
 	}
 	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.all, id)
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		delete(d.all, id)
 	}
 }
 
 // take returns and removes all batches of a queue.
-func (c *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for id, one := range c.all {
+func (d *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, one := range d.all {
 		if one.queue == q {
 			all = append(all, one.batch)
-			delete(c.all, id)
+			delete(d.all, id)
 		}
 	}
 	return all
 }
 
 // confirmAll immediately confirms all batches whose coordinators are on other nodes, because this node is stopping.
-func (c *deliveryConfirmer) confirmAll(ctx context.Context) {
-	defer panics.Recover(c.manager.Store.Log, "delivery confirmation", nil)
-	c.mu.Lock()
+func (d *deliveryConfirmer) confirmAll(ctx context.Context) {
+	defer panics.Recover(d.manager.Store.Log, "delivery confirmation", nil)
+	d.mu.Lock()
 	queues := make(map[*store.Queue]bool)
-	for _, one := range c.all {
+	for _, one := range d.all {
 		queues[one.queue] = true
 	}
-	c.mu.Unlock()
+	d.mu.Unlock()
 	for q := range queues {
-		node := c.manager.lookupOf(q.Ref.Queue).cachedNode()
+		node := d.manager.lookupOf(q.Ref.Queue).cachedNode()
 		if node == "" {
 			continue // a local coordinator takes them when it ends
 		}
-		_, _ = callNode(ctx, c.manager, q, node, methodConfirmDelivery, c.take(q), "") // after an error, their timeouts count no failure
+		_, _ = callNode(ctx, d.manager, q, node, methodConfirmDelivery, d.take(q), "") // after an error, their timeouts count no failure
 	}
 }
 
 // confirmLoop confirms batches as they become due, until none are left.
-func (c *deliveryConfirmer) confirmLoop() {
-	for tick.Sleep(c.manager.Store.Base, confirmEvery) {
+func (d *deliveryConfirmer) confirmLoop() {
+	for tick.Sleep(d.manager.Store.Base, confirmEvery) {
 		now := time.Now()
 		due := make(map[domain.QueueID][]Batch)
 		queues := make(map[domain.QueueID]*store.Queue)
-		c.mu.Lock()
-		if len(c.all) == 0 {
-			c.running = false
-			c.mu.Unlock()
+		d.mu.Lock()
+		if len(d.all) == 0 {
+			d.running = false
+			d.mu.Unlock()
 			return
 		}
-		for _, one := range c.all {
+		for _, one := range d.all {
 			if now.Before(one.at) {
 				continue
 			}
 			due[one.queue.Ref.Queue] = append(due[one.queue.Ref.Queue], one.batch)
 			queues[one.queue.Ref.Queue] = one.queue
 		}
-		c.mu.Unlock()
+		d.mu.Unlock()
 		var requests panics.Group
 		for id, all := range due {
-			requests.Go(func() error { c.confirm(queues[id], all); return nil })
+			requests.Go(func() error { d.confirm(queues[id], all); return nil })
 		}
 		_ = requests.Wait() // confirm logs its errors
 	}
 }
 
 // confirm reports batches to their queue's coordinator, and removes them.
-func (c *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
-	_, err := Call(c.manager.Store.Base, c.manager, q, methodConfirmDelivery, all)
-	if c.manager.Store.Base.Err() != nil {
+func (d *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
+	_, err := Call(d.manager.Store.Base, d.manager, q, methodConfirmDelivery, all)
+	if d.manager.Store.Base.Err() != nil {
 		return // confirmAll or the local coordinator takes them
 	}
 	if err != nil && !store.Has(err, errcode.QueueNotFound) {
-		c.manager.Store.LimitedLog.Warn(c.manager.Store.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
+		d.manager.Store.LimitedLog.Warn(d.manager.Store.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, b := range all {
-		delete(c.all, b.Batch)
+		delete(d.all, b.Batch)
 	}
 }
 

@@ -92,7 +92,7 @@ func TestFailedCoordinatorRestartsWithoutRequests(t *testing.T) {
 
 func TestSourceFollowsThePanicRules(t *testing.T) {
 	t.Parallel()
-	forbidden := regexp.MustCompile(`(?m)\b[hu]\.mu\.Unlock\(|^\s*[\w.]+\.(unlock|contain)\(\)|\bh\.s\.Spawn\(|errgroup\.|^\s*go .*|time\.AfterFunc\(.*`)
+	forbidden := regexp.MustCompile(`(?m)\b(c|coord|s)\.mu\.Unlock\(|^\s*[\w.]+\.(unlock|contain)\(\)|\b(c|coord)\.(manager|store)\.Spawn\(|errgroup\.|^\s*go .*|time\.AfterFunc\(.*`)
 	files, _ := filepath.Glob("*.go")
 	for _, file := range files {
 		if file == "failure.go" || strings.HasSuffix(file, "_test.go") {
@@ -103,7 +103,7 @@ func TestSourceFollowsThePanicRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, found := range forbidden.FindAllString(string(text), -1) {
-			if !strings.Contains(found, "go h.try(") && !strings.Contains(found, "{ cancel(") {
+			if !strings.Contains(found, "go c.try(") && !strings.Contains(found, "{ cancel(") {
 				t.Errorf("%s has %q; use the functions of failure.go", file, found)
 			}
 		}

@@ -74,7 +74,7 @@ func (g *servedGroup) addForwarder(start uint64) {
 	}
 	// The requests of an earlier coordinator may still be running. Where that matters, their leases expire by themselves.
 	keepsLeases := f.http != nil && (g.coord.Queue.Mode == domain.FIFO || r.Delivery.MaxInFlight > 0)
-	for _, buf := range f.lines() {
+	for _, buf := range f.buffers() {
 		views, _ := buf.Views()
 		for _, m := range views {
 			if id, inFlight := buf.BatchOf(m.Seq); inFlight && !keepsLeases {
@@ -85,14 +85,15 @@ func (g *servedGroup) addForwarder(start uint64) {
 	}
 }
 
-func (f *forwarder) lines() []*readBuffer {
+// buffers returns the group states whose messages are forwarded, in order of priority. The caller holds Coordinator.mu.
+func (f *forwarder) buffers() []*readBuffer {
 	return f.group.buffersFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
 }
 
 // hasWork reports whether messages may be waiting. The caller holds Coordinator.mu.
 func (f *forwarder) hasWork() bool {
 	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.group.paused() &&
-		slices.ContainsFunc(f.lines(), (*readBuffer).mayHaveUnsettled)
+		slices.ContainsFunc(f.buffers(), (*readBuffer).mayHaveUnsettled)
 }
 
 func (buf *readBuffer) mayHaveUnsettled() bool {

@@ -125,23 +125,23 @@ type HoldRequest struct {
 	Live bool `json:"live,omitempty"`
 }
 
-func (c *Coordinator) hold(w HoldRequest, respond func(bool, error)) {
-	g := c.group(w.Group)
+func (c *Coordinator) hold(request HoldRequest, respond func(bool, error)) {
+	g := c.group(request.Group)
 	buf := g.buffer(domain.Dead)
-	if w.Live {
+	if request.Live {
 		buf = g.buffer(domain.Live)
 	} else {
 		if !buf.Started() {
 			buf.Begin(0, 1)
 		}
 		buf.dropCache() // a redriven dead letter must not be delivered from the cache, or from a lagging replica
-		buf.Finish(w.Moved)
+		buf.Finish(request.Moved)
 	}
 	now := time.Now().UnixMilli()
-	g.expectRedriven(w.Stored)
-	paused := buf.Hold(now, groupstate.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
+	g.expectRedriven(request.Stored)
+	paused := buf.Hold(now, groupstate.Pause{For: string(request.Job), Until: now + request.For.Milliseconds()})
 	c.changed[buf.name] = buf.State
 	c.whenJournaled(func(err error) { respond(paused, err) })
-	g.hasRedriven = g.hasRedriven || w.Redriven
+	g.hasRedriven = g.hasRedriven || request.Redriven
 	g.newMessages(domain.Live, domain.Dead, domain.Redriven)
 }

@@ -82,12 +82,12 @@ func (c *Coordinator) endGracefully(cause error) {
 	if !c.beginEnding(cause) {
 		return
 	}
-	lines, pageHeader, due := c.takeChanges(true)
+	states, pageHeader, due := c.takeChanges(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.store.Base), c.gracePeriod())
 	defer cancel()
 	var err error
 	if due {
-		err = c.journal.Write(ctx, lines, pageHeader)
+		err = c.journal.Write(ctx, states, pageHeader)
 	}
 	c.finishEnding(err)
 	callEach(&c.inWrite, err)

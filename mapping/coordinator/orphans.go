@@ -82,21 +82,21 @@ type startChecks struct {
 }
 
 // add reports whether the caller has to run the checks.
-func (c *startChecks) add(last uint64) (start bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.due || last == 0 || c.last != 0 && last > c.last {
-		c.last = last
+func (checks *startChecks) add(last uint64) (start bool) {
+	checks.mu.Lock()
+	defer checks.mu.Unlock()
+	if !checks.due || last == 0 || checks.last != 0 && last > checks.last {
+		checks.last = last
 	}
-	start, c.running, c.due = !c.running, true, true
+	start, checks.running, checks.due = !checks.running, true, true
 	return start
 }
 
-func (c *startChecks) take() (last uint64, due bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.running, c.due = c.due, false
-	return c.last, c.running
+func (checks *startChecks) take() (last uint64, due bool) {
+	checks.mu.Lock()
+	defer checks.mu.Unlock()
+	checks.running, checks.due = checks.due, false
+	return checks.last, checks.running
 }
 
 // startIfNeeded starts a needed coordinator in the background. It only saves time: the stream's leader also checks periodically.

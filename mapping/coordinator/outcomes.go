@@ -89,13 +89,13 @@ func (buf *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
 	buf.group.coord.recordChange(buf)
 }
 
-// seek resets a group's position, and counts the messages that it passes as skipped. The counts restart unless m purges the backlog.
-func (buf *readBuffer) seek(m MoveRequest) {
-	buf.openCounters(origin{Start: m.Seq})
-	if buf.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
-		buf.SkipTo(buf.Gen()+1, m.Seq)
+// seek resets a group's position, and counts the messages that it passes as skipped. The counts restart unless the seek purges the backlog.
+func (buf *readBuffer) seek(request MoveRequest) {
+	buf.openCounters(origin{Start: request.Seq})
+	if buf.countRemoved(request.Seq-1, groupstate.Skipped); request.Skip {
+		buf.SkipTo(buf.Gen()+1, request.Seq)
 	} else {
-		buf.Begin(buf.Gen()+1, m.Seq)
+		buf.Begin(buf.Gen()+1, request.Seq)
 	}
 	buf.group.coord.skipRemoved(buf, groupstate.Absent)
 }

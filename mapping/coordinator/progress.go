@@ -65,33 +65,33 @@ func (p *Progress) detail(views []groupstate.View, runs groupstate.SeqRanges) {
 	p.Views, p.Ranges = views, runs
 }
 
-func (c *Coordinator) progress(l ProgressRequest, respond func(Progress, error)) {
+func (c *Coordinator) progress(request ProgressRequest, respond func(Progress, error)) {
 	c.stopIfFenced()
-	g := c.group(l.Group)
-	buf := g.buffer(l.Kind)
+	g := c.group(request.Group)
+	buf := g.buffer(request.Kind)
 	reply := func() {
 		out := Progress{
-			Started: buf.Started(), Gen: buf.Gen(), Floor: buf.Floor(), Done: buf.DoneFrom(l.First), Read: buf.ReadFrom() - 1, Waiting: g.waitingConsumers(),
+			Started: buf.Started(), Gen: buf.Gen(), Floor: buf.Floor(), Done: buf.DoneFrom(request.First), Read: buf.ReadFrom() - 1, Waiting: g.waitingConsumers(),
 		}
-		out.Known, out.Out = buf.KnownFrom(l.First)
+		out.Known, out.Out = buf.KnownFrom(request.First)
 		if g.forSQS { // SQS reports hidden messages as in flight
 			g.applySettings(buf)
 			delayed, retrying := buf.Hidden(time.Now().UnixMilli())
 			out.Out, out.Delayed = out.Out+delayed+retrying, delayed
 		}
-		out.Behind, _ = buf.KnownFrom(max(l.First, l.Seq))
-		if l.Exact {
-			out.Read, out.Known, out.Behind = buf.Scanned(), out.Known+buf.ShedFrom(l.First), out.Behind+buf.ShedFrom(max(l.First, l.Seq))
+		out.Behind, _ = buf.KnownFrom(max(request.First, request.Seq))
+		if request.Exact {
+			out.Read, out.Known, out.Behind = buf.Scanned(), out.Known+buf.ShedFrom(request.First), out.Behind+buf.ShedFrom(max(request.First, request.Seq))
 		}
-		out.Reason, out.Message = buf.ReasonOf(l.Seq), buf.messageOutcome(l.Seq)
-		if l.Detail {
+		out.Reason, out.Message = buf.ReasonOf(request.Seq), buf.messageOutcome(request.Seq)
+		if request.Detail {
 			views, runs := buf.Views()
-			out.detail(slices.DeleteFunc(views, func(m groupstate.View) bool { return m.Seq < l.From }),
-				slices.DeleteFunc(runs, func(r groupstate.Run) bool { return r[1] < l.From }))
+			out.detail(slices.DeleteFunc(views, func(m groupstate.View) bool { return m.Seq < request.From }),
+				slices.DeleteFunc(runs, func(r groupstate.Run) bool { return r[1] < request.From }))
 		}
 		respond(out, nil)
 	}
-	if !l.Exact || !buf.Started() || buf.Scanned() >= buf.LastKnown() {
+	if !request.Exact || !buf.Started() || buf.Scanned() >= buf.LastKnown() {
 		reply()
 		return
 	}

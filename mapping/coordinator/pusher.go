@@ -81,7 +81,7 @@ func (p *pusher) configure(topic map[string]string) {
 
 // retryNow ends the retry delays, which the previous URL or secret has caused. The caller holds Coordinator.mu.
 func (p *pusher) retryNow() {
-	for _, buf := range p.lines() {
+	for _, buf := range p.buffers() {
 		buf.RetryNow(time.Now().UnixMilli())
 		p.group.coord.recordChange(buf)
 	}
@@ -189,7 +189,7 @@ func (p *pusher) next(buf *readBuffer, now time.Time) []uint64 {
 // nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
 // dispatcher. The caller holds Coordinator.mu.
 func (p *pusher) nextChange(next time.Time) time.Time {
-	for _, buf := range p.lines() {
+	for _, buf := range p.buffers() {
 		if buf.ahead.running && len(buf.ahead.whenIdle) == 0 {
 			buf.ahead.whenIdle = append(buf.ahead.whenIdle, func() { signal(p.arrived) })
 		}

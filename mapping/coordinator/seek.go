@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
@@ -21,25 +20,25 @@ type MoveRequest struct {
 	Skip        bool                   `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
 }
 
-func (c *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
-	g := c.group(m.Group)
-	buf := g.buffer(m.Kind)
+func (c *Coordinator) move(request MoveRequest, respond func(struct{}, error)) {
+	g := c.group(request.Group)
+	buf := g.buffer(request.Kind)
 	switch {
-	case m.Purged:
-		if buf.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
-			buf.countRemoved(m.Seq-1, groupstate.Skipped)
-			c.recordPurged(m.Seq - 1)
+	case request.Purged:
+		if buf.ExpectPurge(request.Seq - 1); request.Kind == domain.Live {
+			buf.countRemoved(request.Seq-1, groupstate.Skipped)
+			c.recordPurged(request.Seq - 1)
 		}
-		if m.Kind == domain.Redriven {
+		if request.Kind == domain.Redriven {
 			buf.begin(origin{})
 		}
 		if buf.Started() {
-			buf.Purged(m.Seq - 1)
+			buf.Purged(request.Seq - 1)
 		}
 	default:
 		g.closeFeed() // nothing may be read until the next poll has chosen the tags
-		buf.seek(m)
-		buf.SetTagFilter(groupstate.TagFilter{Revision: m.TagRevision})
+		buf.seek(request)
+		buf.SetTagFilter(groupstate.TagFilter{Revision: request.TagRevision})
 		g.failPolls(domain.Live, ErrMoved)
 	}
 	buf.dropCache()

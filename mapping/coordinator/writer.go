@@ -60,7 +60,7 @@ func (c *Coordinator) writeUntilEnd(ctx context.Context) {
 			return
 		}
 		c.removeBeforeWrite(ctx)
-		lines, pageHeader, due := c.takeChanges(false)
+		states, pageHeader, due := c.takeChanges(false)
 		c.locked(c.announceIfWanted) // after takeChanges, so that it covers every acknowledgement of this write
 		started := time.Now()
 		var err error
@@ -68,7 +68,7 @@ func (c *Coordinator) writeUntilEnd(ctx context.Context) {
 		if writes {
 			// A stopping node finishes this write, and then journals the later changes.
 			more, cancel := extendContext(ctx, c.gracePeriod)
-			err = c.journal.Write(more, lines, pageHeader)
+			err = c.journal.Write(more, states, pageHeader)
 			cancel()
 		}
 		if err != nil {
@@ -92,23 +92,23 @@ func (c *Coordinator) writeUntilEnd(ctx context.Context) {
 
 // takeChanges returns the operations to write, the pages' other fields, and whether a write is due. It moves the waiting callbacks to
 // c.inWrite. The last write is a snapshot if the journal has grown since the previous one.
-func (c *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
+func (c *Coordinator) takeChanges(last bool) (states map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
 	c.mu.Lock()
 	defer c.unlock()
 	if c.failed {
 		return nil, pageHeader, false
 	}
-	lines = make(map[string][]groupstate.Op, len(c.changed))
+	states = make(map[string][]groupstate.Op, len(c.changed))
 	for name, state := range c.changed {
 		if ops := state.Unsaved(); len(ops) > 0 {
-			lines[name] = ops
+			states[name] = ops
 		}
 	}
 	clear(c.changed)
 	c.leasesInWrite, c.leasesUnwritten = c.leasesInWrite+c.leasesUnwritten, 0
 	c.inWrite, c.onJournaled = c.onJournaled, nil
 	due, c.mustWrite = c.mustWrite, false
-	snapshot := (due || len(lines) > 0) && c.journal.SnapshotDue() || last && c.journal.HasGrown()
+	snapshot := (due || len(states) > 0) && c.journal.SnapshotDue() || last && c.journal.HasGrown()
 	for _, g := range c.groups {
 		if g.feed != nil {
 			g.feed.acks.writing = g.feed.buffer.Floor()
@@ -118,16 +118,16 @@ func (c *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, 
 		}
 		for _, buf := range g.buffers {
 			if snapshot {
-				lines[buf.name] = buf.Snapshot()
+				states[buf.name] = buf.Snapshot()
 			}
 		}
 	}
 	pageHeader = journal.Page{Pending: c.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, RetainedRange: journal.RetainedRange(c.retainedToStore(snapshot))}
-	if due = due || len(lines) > 0; due {
+	if due = due || len(states) > 0; due {
 		c.writing = true
 		pageHeader.LastKey = c.lastKey.toStore(snapshot)
 	}
-	return lines, pageHeader, due
+	return states, pageHeader, due
 }
 
 // hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds Coordinator.mu.
