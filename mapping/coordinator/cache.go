@@ -162,7 +162,8 @@ func (g *servedGroup) startRefill(buf *readBuffer) {
 	}
 }
 
-// refill caches the next evicted messages, without Coordinator.mu during the read. Any that the replica lacks are read by sequence when due.
+// refill caches the next evicted messages. Any that the replica lacks are read by sequence when they are due. The caller holds
+// Coordinator.mu, which is released during the read.
 func (g *servedGroup) refill(buf *readBuffer) error {
 	position, from := buf.cache.refillFrom, max(buf.cache.refillFrom, buf.Floor()+1)
 	var got []jsclient.Message

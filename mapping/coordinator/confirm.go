@@ -145,7 +145,8 @@ func (c *Coordinator) confirmDelivery(all []Batch, respond func(struct{}, error)
 	respond(struct{}{}, nil)
 }
 
-// confirmBatchDelivery is confirmDelivery for one batch. The caller holds Coordinator.mu.
+// confirmBatchDelivery records that a batch has reached its client, so that its timeouts count as failed attempts. It reports
+// whether that was news. The caller holds Coordinator.mu.
 func (c *Coordinator) confirmBatchDelivery(b Batch) (changed bool) {
 	g := c.group(b.Group)
 	for _, buf := range g.buffers {

@@ -20,8 +20,8 @@ import (
 type Coordinator struct {
 	// These fields do not change once the coordinator is open.
 	manager       *Manager
-	node          *Node          // of the manager
-	store         *store.Project // of the manager
+	node          *Node          // the manager's
+	store         *store.Project // the manager's
 	Queue         *store.Queue
 	mover         *delay.Mover    // has its own lock
 	shedPlan      shedPlan        // for the queue's max_bytes; has its own lock
@@ -59,12 +59,12 @@ type Coordinator struct {
 	writeTook   time.Duration                // by that write
 	writing     bool                         // a write is in progress
 	early       earlyWrite
-	lastCheck   time.Time // see stopIfFenced
+	lastCheck   time.Time // when the coordinator last checked that no other node has replaced it
 	lastKey     lastKey
 	handover
 	space     space
 	recent    recentOutcomes
-	deletedAt map[domain.GroupID]time.Time // see recordDeleted
+	deletedAt map[domain.GroupID]time.Time // when groups were deleted, so that an outdated record cannot revive them
 }
 
 // lazyWriteDelay is when changes are journaled that no request waits for.
@@ -202,7 +202,8 @@ func (c *Coordinator) apply(pages []journal.Page) error {
 	return nil
 }
 
-// readGroups applies the record's flags to the groups, and removes those that were deleted while the queue had no coordinator.
+// readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, and removes
+// those that were deleted while the queue had no coordinator.
 func (c *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
 	c.locked(func() {
 		for _, g := range r.Groups {

@@ -8,5 +8,8 @@
 // This package keeps the state that Coordinator.mu guards. Work that needs no such state is in other packages: the journal,
 // requests between nodes, delays, forwarding and the durable consumer.
 //
-// A request enters at Call, and methods.go lists its handler. See mapping/DESIGN.md for an overview, and DESIGN.md for details.
+// A request enters at Call, and methods.go lists its handler. A poll waits in poll.go and serving.go, choose.go selects its batch,
+// readahead.go reads the messages, and deliver.go leases them and responds.
+//
+// See mapping/DESIGN.md for an overview, and DESIGN.md for details.
 package coordinator

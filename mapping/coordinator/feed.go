@@ -116,7 +116,7 @@ func (g *servedGroup) closeFeed() {
 	}
 }
 
-// dropFeed is closeFeed for a group that will not need its consumer soon.
+// dropFeed closes the feed and deletes the durable consumer, for a group that will not need it soon.
 func (g *servedGroup) dropFeed() {
 	if g.feed != nil {
 		g.closeFeed()
@@ -315,7 +315,8 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	}
 }
 
-// await requests messages, waits briefly without Coordinator.mu if some are known to be stored, and reports whether the state has advanced.
+// await requests messages from the consumer, and waits briefly if some are known to be stored. It reports whether the read
+// position has advanced. The caller holds Coordinator.mu, which is released during the wait.
 func (f *feed) await() bool {
 	buf, c, from, timeout := f.buffer, f.buffer.group.coord, f.buffer.ReadFrom(), newPullTimeout
 	if f.pulling() && from+messagesPerRead > buf.end.lastStored {

@@ -262,7 +262,8 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 	return nil // the next batch need not wait
 }
 
-// awaitRead keeps a read that has outlasted its poll within the forwarder's slot. It reports whether messages are cached.
+// awaitRead waits for a read that has outlasted its poll, so that the read runs within the forwarder's slot. It reports whether
+// messages are cached.
 func (f *forwarder) awaitRead() bool {
 	c := f.group.coord
 	c.mu.Lock()
@@ -397,7 +398,7 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	f.recordFailure(reason, now)
 }
 
-// recordFailure needs Coordinator.mu.
+// recordFailure records a failed attempt in the target's status. The caller holds Coordinator.mu.
 func (f *forwarder) recordFailure(reason string, now time.Time) {
 	if f.status.LastError, f.status.LastErrorAt = reason, now; f.status.FailingSince.IsZero() {
 		f.status.FailingSince = now

@@ -21,7 +21,7 @@ type servedGroup struct {
 	forSQS      bool                    // SQS clients receive from it
 	feed        *feed                   // nil while the group is not in use
 	timer       *time.Timer
-	cached      int         // bytes; see cache.go
+	cached      int         // bytes of the messages in the caches of its buffers
 	sweeper     *time.Timer // nil while no sweep is scheduled
 	memory      groupMemory
 	gate        gate
@@ -83,6 +83,7 @@ func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	return []*readBuffer{g.buffer(domain.Live)}
 }
 
+// applySettings passes the queue's current retention, limit of attempts and delay to a group state.
 func (g *servedGroup) applySettings(buf *readBuffer) {
 	if kept := buf.retentionPeriod(); kept != buf.expiry.retention {
 		buf.expiry.retention = kept

@@ -23,7 +23,7 @@ import (
 // handover is the state with which a coordinator ends. Coordinator.mu guards it.
 type handover struct {
 	draining   bool          // the coordinator leaves once its requests to HTTP targets have finished
-	drainLimit time.Duration // see drainRequests
+	drainLimit time.Duration // while draining, only endpoints with a lower latency get new requests
 	yields     bool          // the successor should be another node
 	leaving    bool          // the coordinator ends after its next write
 	// Messages that clients received ahead of the journal: since the latest write began, and in that write.

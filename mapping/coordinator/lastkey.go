@@ -23,7 +23,8 @@ import (
 // maxKeyRuns limits the number of ranges. The oldest are dropped.
 const maxKeyRuns = 16
 
-// keyRuns never become false, so they may be journaled late or not at all.
+// keyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none. Such a fact never becomes
+// false, so it may be journaled late or not at all.
 type keyRuns journal.KeyRuns
 
 // last returns the highest sequence about which anything is known.

@@ -25,19 +25,20 @@ type Manager struct {
 	node  *Node
 
 	confirmer deliveryConfirmer
-	restarts  panics.Backoff // by queue ID; see checkRestart
+	restarts  panics.Backoff // delays the restart of a coordinator that has panicked, by queue ID
 	orphaned  atomic.Bool    // a coordinator has failed since the last scan for orphans
-	transfers atomic.Int64   // those that are running; see Transfer
+	transfers atomic.Int64   // running moves of messages, which a freeze waits for
 
 	slots         *forward.Slots
 	creating      *pull.Throttle      // a share of Node.creating
-	deadLettering *semaphore.Weighted // see deadLetterBytes
+	deadLettering *semaphore.Weighted // limits the bytes that are read at once to be dead-lettered
 	pushShare     push.Share          // of Node.pushSlots
-	rendering     *semaphore.Weighted // see renderRequest
+	rendering     *semaphore.Weighted // limits the cores that build and sign requests to HTTP targets
 	shedPlan      shedPlan            // for the project's quota
-	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
+	// These hold the methods startIfNeeded and ReportTargets. Each sends a request to a coordinator, and is also reached from the
+	// handler of that request, so a direct call would be an initialization cycle.
 	ensureCoordinator func(domain.QueueID, uint64)
-	reportTargets     func(context.Context, *store.Queue) RouteReport // ReportTargets, for the same reason
+	reportTargets     func(context.Context, *store.Queue) RouteReport
 
 	// mu guards the three maps, but not their values. No other lock is taken under it; see Coordinator.mu for the order.
 	mu      sync.Mutex

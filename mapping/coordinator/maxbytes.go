@@ -20,7 +20,8 @@ func (m *Manager) AdmitBytes(ctx context.Context, q *store.Queue, size int64) (s
 	return m.admit(ctx, q, quota.QueueWrite{Bytes: size})
 }
 
-// AdmitCopies is AdmitBytes for a target's batch, which may be larger than the limit.
+// AdmitCopies checks that a queue has room for a target's batch of size bytes. Unlike a send, the batch may be larger than the
+// queue's limit. The caller calls settle after its write.
 func (m *Manager) AdmitCopies(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
 	return m.admit(ctx, q, quota.QueueWrite{Bytes: size, Indivisible: true})
 }

@@ -106,7 +106,8 @@ func (buf *readBuffer) fitCapacity() {
 	}
 }
 
-// shed is State.Shed for a group state that is being served. No read may be in progress. The caller holds Coordinator.mu.
+// shed evicts all but keep of the messages that were read but never delivered, and resets the reading so that they are read
+// again. It reports whether it evicted any. No read may be in progress. The caller holds Coordinator.mu.
 func (buf *readBuffer) shed(keep int) bool {
 	read := buf.ReadFrom() - 1
 	if !buf.Shed(keep) {

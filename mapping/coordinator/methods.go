@@ -29,7 +29,7 @@ type method[Q, A any] struct {
 // pollOptions describe a request that waits at the coordinator.
 type pollOptions[Q any] struct {
 	wait        func(Q) time.Duration
-	statusCheck func(Q) Q                 // see peer.Request.StatusCheck
+	statusCheck func(Q) Q                 // returns the request that only checks whether the poll still waits
 	setSender   func(*Q, context.Context) // the context ends when the sending node is down
 }
 

@@ -32,28 +32,28 @@ type Node struct {
 	requestSub, loadSub *nats.Subscription
 
 	writeThrough atomic.Int32 // calls of WriteThrough that have not ended
-	clockWrong   atomic.Bool  // see SetClockWrong
-	lostLeases   atomic.Int64 // see LostLeases
-	cached       atomic.Int64 // bytes of messages read ahead; see cache.go
+	clockWrong   atomic.Bool  // this node's clock differs from the others', so it coordinates nothing
+	lostLeases   atomic.Int64 // in-flight messages that coordinators had not journaled when they were replaced
+	cached       atomic.Int64 // bytes of the messages that all groups have read ahead
 
 	creating                     *pull.Throttle
 	readByConsumer, readDirectly atomic.Int64
 
 	Targets Targets
 
-	forwarding *semaphore.Weighted // see forward.Slots
+	forwarding *semaphore.Weighted // limits the batches that all projects forward at once
 	routed     forward.Totals
 	refusals   refusals
 
 	pushSlots            *push.Slots
 	pushed, pushFailures atomic.Int64                  // requests
-	stoppingLimit        atomic.Pointer[time.Duration] // see drainRequests; nil until FinishPushRequests is called
+	stoppingLimit        atomic.Pointer[time.Duration] // during a graceful stop, only endpoints with a lower latency get requests
 
 	// mu guards the maps, but not the Managers in them. See Coordinator.mu for the lock order.
 	mu         sync.Mutex
 	projects   map[tenancy.ProjectID]*Manager // those that are open
 	others     map[string]peerLoad            // by node name
-	handedOver map[domain.QueueRef]bool       // see rebalance
+	handedOver map[domain.QueueRef]bool       // queues that were handed over for balance; one that returns stays here
 }
 
 // Targets holds the dependencies of delivery to queues and HTTP endpoints.

@@ -41,7 +41,8 @@ func (m *Manager) ResumeCoordinators(ctx context.Context) {
 
 const orphanScanEvery = 20 * time.Second
 
-// resumeOrphans checks every journal's last page, unless their stream still ends at idleAt. It returns that end, or 0 if work is pending.
+// resumeOrphans checks the last page of every journal, unless the journals' stream still ends at idleAt. It returns the
+// stream's last sequence if no queue had pending work, and otherwise 0.
 func (m *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
 	if m.orphaned.Swap(false) { // a failed coordinator writes no last page
 		idleAt = 0

@@ -42,7 +42,8 @@ func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 	return all
 }
 
-// Outcomes reads the journal unless a coordinator responds, because starting one would keep the queue from hibernating.
+// Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds, because starting one
+// would keep the queue from hibernating.
 func (m *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := m.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {

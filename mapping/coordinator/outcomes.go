@@ -18,7 +18,7 @@ type origin struct {
 	Start uint64 `json:"start,omitempty"`
 	Since uint64 `json:"since,omitempty"`
 
-	Spare    bool `json:"spare,omitempty"` // see removesettled.go
+	Spare    bool `json:"spare,omitempty"` // the group has not consumed the messages before Start
 	Redriven bool `json:"redriven,omitempty"`
 }
 

@@ -56,7 +56,7 @@ func (g *servedGroup) inFlight() (n int) {
 
 func (g *servedGroup) paused() bool { return g.route.Load().paused() }
 
-// paused needs no lock, and accepts nil.
+// paused reports whether the policy pauses the group. It needs no lock, and accepts nil.
 func (r *route) paused() bool { return r != nil && r.Delivery.Paused }
 
 // allowance returns how many messages the policy lets the group lease. If only a token is missing, wake is when to try again.
@@ -67,7 +67,7 @@ func (g *servedGroup) allowance(now time.Time) (n int, wake time.Time) {
 	return n, wake
 }
 
-// underPolicy is false for polls of dead letters, and for jobs that move messages.
+// underPolicy reports whether the delivery policy applies to the poll. It does not to polls of dead letters, or to jobs that move messages.
 func (p *poll) underPolicy() bool { return p.request.Kind == domain.Live && !p.request.IgnorePolicy }
 
 // batchLimit returns how many messages a poll may get. It is 0 while the policy holds the poll back.

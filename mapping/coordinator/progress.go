@@ -119,12 +119,13 @@ func (m *Manager) ProgressOf(ctx context.Context, q *store.Queue, ref domain.Gro
 	return m.ProgressAt(ctx, q, ref, kind, 0)
 }
 
-// ProgressAt is ProgressOf with the outcome and the last failure of one message.
+// ProgressAt returns a group's detailed progress with one kind of message, and the outcome and the last failure of message seq.
 func (m *Manager) ProgressAt(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
 	return m.requestProgress(ctx, q, ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true})
 }
 
-// ProgressFrom is ProgressOf for the messages from a sequence on. It reaches those that a truncated result does not cover.
+// ProgressFrom returns a group's detailed progress with the messages from a sequence on. It reaches those that a truncated
+// result does not cover.
 func (m *Manager) ProgressFrom(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, from uint64) (Progress, error) {
 	return m.requestProgress(ctx, q, ProgressRequest{Group: ref.Group, Kind: kind, From: from, Detail: true})
 }
@@ -246,7 +247,8 @@ func (m *Manager) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef,
 	return int64(n) + int64(p.Known), int64(p.Out), err
 }
 
-// leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
+// leftInJournal counts a group's unsettled messages of one kind, and those of them that are in flight, by reading the journal.
+// It is for a hibernating queue, which starting a coordinator would resume.
 func (m *Manager) leftInJournal(ctx context.Context, q *store.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
 	offline, err := m.ReadOfflineState(ctx, q, nil)
 	if err != nil {

@@ -162,7 +162,8 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	return true, wake
 }
 
-// admits reports whether another request may start. wake is when time alone may allow more, or zero. The caller holds Coordinator.mu.
+// admits reports whether a handover, a freeze, the breaker, the concurrency, the project's memory and the delivery policy allow
+// another request. wake is when time alone may allow more, or zero. The caller holds Coordinator.mu.
 func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 	now, running := time.Now(), p.concurrent()
 	if p.isDraining() || !p.group.coord.manager.mayPush() {

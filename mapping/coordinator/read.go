@@ -152,7 +152,8 @@ func (g *servedGroup) readBodies(buf *readBuffer) error {
 	return nil
 }
 
-// cacheMessages keeps waiting messages, except those admitted before a tag filter that rejects them. The next serve enforces the budget.
+// cacheMessages caches those of the messages that wait for delivery. The next serve enforces the budget. It settles as filtered
+// those that were read before the group had its tag filter, and do not match it.
 func (buf *readBuffer) cacheMessages(got []jsclient.Message) {
 	if len(got) == 0 {
 		return

@@ -22,7 +22,7 @@ const (
 	// removeEvery is the pause between two rounds.
 	removeEvery = time.Second
 	// A queue is quiet if no message became removable for quietFor. Its writer then waits up to recordWait for the queue's
-	// record; see removeBeforeWrite.
+	// record, so that one page holds both an acknowledgement and the retained range that follows from it.
 	quietFor   = 250 * time.Millisecond
 	recordWait = 20 * time.Millisecond
 )
@@ -36,7 +36,7 @@ type space struct {
 	unlisted      bool   // copies above RetainedRange.Removed may be stored
 	cannotCopy    bool   // the last attempt to copy unsettled messages found no room for them or their stream
 	running       bool   // rounds are running
-	countsExpired bool   // see Coordinator.countExpired
+	countsExpired bool   // the replicas are being queried for the first sequence, to count expired messages
 	written       bool   // the journal writer has run since the last round began
 	remover       remover
 
@@ -132,7 +132,8 @@ func (c *Coordinator) removeBeforeWrite(ctx context.Context) {
 	_ = c.removeSettled(ctx, c.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
-// settledMore reports whether all floors have risen since the last call, and whether a quiet queue's floor has. cached may be nil.
+// settledMore compares the lowest floor of the groups with that of the previous call. more means that it has risen, and that
+// every group of the cached record, which may be nil, has started. removeNow means that it has risen on a quiet queue.
 func (c *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) {
 	c.mu.Lock()
 	defer c.unlock()

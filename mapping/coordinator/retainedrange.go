@@ -164,7 +164,8 @@ func (c *Coordinator) removeThrough(last uint64, o groupstate.Outcome) {
 	}
 }
 
-// removeIfServing is removeThrough for a caller that does not hold Coordinator.mu. An ended coordinator removes nothing.
+// removeIfServing removes the queue's messages up to last, and counts the unsettled ones under outcome o. An ended coordinator
+// removes nothing. The caller does not hold Coordinator.mu.
 func (c *Coordinator) removeIfServing(last uint64, o groupstate.Outcome) {
 	c.mu.Lock()
 	defer c.unlock()

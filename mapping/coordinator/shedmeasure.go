@@ -29,8 +29,9 @@ func (m *Manager) excessOverQuota(ctx context.Context) (int64, error) {
 	return aboveShedLevel(used, limit), err
 }
 
-// excessOverMaxBytes is excessOverQuota for the queue's max_bytes. Like a send, it does not count the stored messages that all groups have
-// settled. It leaves out delayed messages and dead letters, so that a message which is moving never counts twice.
+// excessOverMaxBytes measures by how many bytes the queue exceeds 90% of its max_bytes. Like a send, it does not count the
+// stored messages that all groups have settled. It leaves out delayed messages and dead letters, so that a message which is
+// moving never counts twice.
 func (c *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int64, error) {
 	id := c.Queue.Ref.Queue
 	info, err := c.store.PresentInfo(ctx, id)
@@ -96,7 +97,7 @@ func (m *Manager) scanStream(ctx context.Context, id domain.QueueID, first, last
 	})
 }
 
-// scanCopies is scanStream for the messages that were copied to schema.SpillStream.
+// scanCopies calls f with the queue's messages that were copied to the spill stream, until it returns false.
 func (m *Manager) scanCopies(ctx context.Context, id domain.QueueID, f func(storedMessage) bool) error {
 	err := m.scanSizes(ctx, schema.SpillStream, schema.CopiesFilter(id), 1, func(msg jsclient.Message) bool {
 		bytes := msg.StoredSize()

@@ -22,7 +22,7 @@ type syncRequest struct {
 // RouteReport is a coordinator's progress with the targets of its queue.
 type RouteReport struct {
 	Targets map[domain.GroupID]TargetReport `json:"targets"`
-	Removed uint64                          `json:"removed"` // see RetainedRange
+	Removed uint64                          `json:"removed"` // the stream's messages up to this sequence have left the queue
 	// Sheddable are the messages that only refused subscriptions of other projects may still need; see shed.go.
 	Sheddable groupstate.SeqRanges `json:"sheddable,omitempty"`
 
@@ -37,7 +37,8 @@ type TargetReport struct {
 	Behind bool                `json:"behind"` // it is not paused, and may have undelivered messages up to the requested sequence
 }
 
-// SyncRoutes starts a coordinator if necessary, and waits until it applies r or a later record. It also announces last; see syncRequest.
+// SyncRoutes starts a coordinator if necessary, and waits until it applies r or a later record. It also announces that messages
+// are stored up to sequence last, which is 0 if unknown.
 func (m *Manager) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {

@@ -15,7 +15,7 @@ type WithdrawRequest struct {
 	Kind       domain.Kind    `json:"kind"`
 	Gen        uint32         `json:"gen"`
 	Start      uint64         `json:"start"`           // where the group state begins if the group has never polled
-	Since      uint64         `json:"since,omitempty"` // see schema.Group
+	Since      uint64         `json:"since,omitempty"` // without Start: the first sequence that the group counts
 	Seq        uint64         `json:"seq"`
 	DeadLetter bool           `json:"dead_letter"`
 	Reason     string         `json:"reason"`

@@ -211,7 +211,8 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	return func() { n.writeThrough.Add(-1) }
 }
 
-// flush is whenJournaled for a caller that does not hold Coordinator.mu.
+// flush calls f once the journal has all changes made so far, or with an error if the coordinator ends first. The caller does
+// not hold Coordinator.mu.
 func (c *Coordinator) flush(f func(error)) {
 	c.mu.Lock()
 	defer c.unlock()
@@ -317,7 +318,7 @@ func (c *Coordinator) endEarlyWrite() {
 
 // recordSettled follows a request that settles messages of a group state.
 func (g *servedGroup) recordSettled(buf *readBuffer) {
-	if buf.kind == domain.Redriven { // see purgeRedriven
+	if buf.kind == domain.Redriven { // settled redriven messages are purged, which frees storage
 		g.coord.node.Freeing.Announce(g.coord.store.ID)
 	}
 	if buf.kind == domain.Live && buf.Out() == 0 {

@@ -33,7 +33,8 @@ type Activity struct {
 	LastFailure  int64 `json:"f,omitempty"`
 }
 
-// AddActivity adds the counts for the messages from sequence first on to a.
+// AddActivity adds the state's delayed messages, retrying messages and FIFO keys to the counts in a. It ignores messages before
+// sequence first.
 func (s *State) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, s.lastFailure.At)
 	for seq, m := range s.tracked {
@@ -74,7 +75,8 @@ type BlockedKey struct {
 	Next     int64  `json:"next"` // end of the message's delay or visibility timeout, in Unix milliseconds; 0 if deliverable now
 }
 
-// BlockedKeys yields the blocked keys in no particular order. It ignores messages before sequence first.
+// BlockedKeys yields, in no particular order, the FIFO keys whose first message has failed. It ignores messages before sequence
+// first.
 func (s *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 	return func(yield func(BlockedKey) bool) {
 		for m := range s.keyHeads(first) {

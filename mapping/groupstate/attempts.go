@@ -5,7 +5,8 @@ import "slices"
 // A client can name a receive request (SQS: ReceiveRequestAttemptId), and repeat it after a lost response. The hash of that name,
 // the attempt, is part of the batch. It is therefore journaled with the lease, and takes memory only while the batch is in flight.
 
-// Repeatable returns the batch that the attempt leased after since, if it is wholly in flight with its original timeout.
+// Repeatable returns the batch that a request with the same attempt has leased, if that was after since. All its messages must
+// still be in flight, with the visibility timeout of that request.
 func (s *State) Repeatable(attempt uint64, since int64) (id uint64, ok bool) {
 	b := s.attempts[attempt]
 	if b == nil || b.delivered <= since || b.inFlight != fullMask(len(b.seqs)) || len(b.extended) > 0 || slices.Min(b.seqs) <= s.purged {

@@ -4,7 +4,8 @@ package groupstate
 // other keys. Only the first messages of such a key are tracked individually. The rest are kept as sequence ranges: the
 // key's backlog. Backlogs are not journaled, because rereading the stream rebuilds them.
 
-// MaxBacklog limits the messages in a group's backlogs, because a new coordinator must reread them all to learn their keys.
+// MaxBacklog limits how many waiting messages a group may keep in compact form, as sequence ranges per group key. The ranges
+// are not journaled, so a new coordinator must reread all these messages to learn their keys.
 const MaxBacklog = 2_000_000
 
 // backlogs holds, for each group key, the sequence ranges of the waiting messages that are not tracked individually.
@@ -14,15 +15,18 @@ type backlogs struct {
 	messages uint64
 }
 
-// backlogThresholds must both be reached before a key starts a backlog.
+// backlogThresholds decides when a group key starts a backlog. A backlog saves memory: it holds the key's further messages as
+// sequence ranges instead of one entry each. It starts only when both thresholds are reached.
 type backlogThresholds struct {
 	tracked int // threshold for the number of messages in memory, over all keys
 	perKey  int // threshold for the number of waiting messages of one key
 }
 
+// HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
 func (s *State) HasBacklog() bool { return s.backlogs.runs > 0 }
 
-// joinsBacklog reports whether the key's next message goes into its backlog. Without keys, reading further would gain nothing.
+// joinsBacklog reports whether the key's next message goes into its backlog instead of getting its own entry. Backlogs leave
+// memory for reading ahead to other keys, so a queue without keys has none.
 func (s *State) joinsBacklog(key uint64) bool {
 	return s.backlogs.byKey[key] != nil || s.keyed && len(s.tracked) >= min(s.thresholds.tracked, s.Capacity()/2) && s.waitingBefore(key, s.read) >= s.thresholds.perKey
 }
@@ -38,7 +42,8 @@ func (s *State) waitingBefore(key, seq uint64) int {
 	return 0
 }
 
-// refillFromBacklogs tracks backlog messages of each key that has few left, and at least enough for a batch of the given size.
+// refillFromBacklogs moves waiting messages from backlogs to individual entries, so that they can be delivered. It refills each
+// key that has few entries left. batch is the number of messages that the next delivery needs.
 func (s *State) refillFromBacklogs(batch int) {
 	for key, runs := range s.backlogs.byKey {
 		// A FIFO key needs no capacity check: with one batch in flight, it never needs more entries than when its backlog began.

@@ -2,11 +2,14 @@ package groupstate
 
 import "math/bits"
 
-// SetBackoff sets the redelivery delay after a timeout that counts as a failure; nil means none. failures includes that timeout. The
-// resulting times are journaled, but the setting is not.
+// SetBackoff sets the function that computes the redelivery delay after a visibility timeout that counts as a failed attempt.
+// delay receives the message's number of failures, including that timeout. With nil, messages are redelivered at once. The
+// resulting times are journaled, but this setting is not.
 func (s *State) SetBackoff(delay func(failures int) int64) { s.backoff = delay }
 
-// backOff delays those timed-out messages of o whose timeout counts as a failure, and returns the operation for the others.
+// backOff applies the group's retry backoff after a visibility timeout. The operation o lists the timed-out messages of batch
+// b. Those whose timeout counts as a failed attempt are requeued here, with a delay. The returned operation lists the others,
+// which the caller requeues without one.
 func (s *State) backOff(b *batch, o Op, now int64) Op {
 	if s.backoff == nil {
 		return o
@@ -45,16 +48,18 @@ func (s *State) HasDelayed() bool { return s.has(delayed) }
 // RecordPaced journals the time of a delivery under the group's rate limit, so that a successor knows when the next is allowed.
 func (s *State) RecordPaced(now int64) { s.paced, s.pacedUnsaved = max(s.paced, now), true }
 
-// Paced returns the latest time passed to RecordPaced, or 0.
+// Paced returns the time of the latest delivery under the group's rate limit, or 0 if there was none.
 func (s *State) Paced() int64 { return s.paced }
 
 // A consumer group that pushes to an HTTP endpoint limits the rate of retries separately from that of first attempts. Its
 // States use GiveUpOnly as their attempt limit, and put every failed message in the retry list.
 
-// hasFailed includes attempts that only set a retry time. It uses only journaled fields, so the result survives a replay.
+// hasFailed reports whether an attempt to deliver the message has failed, even one that only set a retry time and did not raise
+// the failure count. It uses only journaled fields, so the result survives a replay.
 func (m *message) hasFailed() bool { return m.failures > 0 || m.notBefore != 0 }
 
-// NextOf is Next for at most one message: one that has failed before if retries is true, and otherwise one that has not.
+// NextOf returns at most one message that is deliverable now. If retries is true, it picks a message that has failed before,
+// and otherwise one that has not. The message stays scheduled until it is leased.
 func (s *State) NextOf(now int64, retries bool) []uint64 {
 	if retries {
 		return s.nextFrom(now, 1, retry)

@@ -29,10 +29,12 @@ type window struct {
 	reasons  int    // total bytes of the tracked messages' failure reasons
 }
 
-// SetCapacity sets the value of Tracked at which the state is Full. Lowering it evicts nothing.
+// SetCapacity sets how many entries (single messages, or ranges of waiting messages) the state may hold in memory before it is
+// full. Lowering the number evicts nothing.
 func (s *State) SetCapacity(entries int) { s.window.capacity = max(entries, 1) }
 
-// Capacity returns the value of SetCapacity. MaxKnown is the default and the maximum.
+// Capacity returns how many entries (single messages, or ranges of waiting messages) the state may hold in memory. MaxKnown is
+// the default and the maximum.
 func (s *State) Capacity() int {
 	if s.window.capacity == 0 {
 		return MaxKnown
@@ -74,8 +76,9 @@ func (m *message) evictable() bool {
 	return m.batch == nil && m.ticket == 0 && m.failures == 0 && m.notBefore == 0
 }
 
-// Shed evicts all but keep of the never-delivered messages and ranges, moves the read position back, and reports whether it evicted any. It
-// never evicts redriven messages, which must keep blocking the live messages of their keys.
+// Shed frees memory by evicting never-delivered messages, and moves the read position back so that they are read again later.
+// It retains at most keep evictable entries, and reports whether it evicted any. It never evicts redriven messages, which must
+// keep blocking the live messages of their keys.
 func (s *State) Shed(keep int) bool {
 	if s.redriven || s.ledger.Shared || s.Tracked() <= keep {
 		return false
@@ -133,7 +136,8 @@ func (s *State) ShedFrom(first uint64) int {
 	return int(to-from+1-s.settled.Count(from)+s.settled.Count(to+1)) - (j - i)
 }
 
-// ForgetBatches frees all batches if none is in flight. They serve to check receipt handles, so the group must issue none.
+// ForgetBatches frees the state of all delivered batches, provided that no message is in flight. That state serves to check
+// receipt handles, so call it only for a group that issues none.
 func (s *State) ForgetBatches() {
 	if s.inFlight == 0 && len(s.timers) > 0 {
 		clear(s.batches)

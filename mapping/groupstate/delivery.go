@@ -2,18 +2,20 @@ package groupstate
 
 import "slices"
 
-// Lease puts seqs, a prefix of the result of Next, in flight as batch id. until is the end of the visibility timeout. Unless
-// attempt is 0, the request is Repeatable, and seqs has at most 16 messages.
+// Lease puts messages in flight as a new batch with the given id. seqs must be the result of Next, or a prefix of it. until is
+// the end of the visibility timeout. If attempt is not 0, a later request with the same attempt gets the batch again, and seqs
+// must have at most 16 messages.
 func (s *State) Lease(attempt, id uint64, now, until int64, seqs []uint64) {
 	s.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Attempt: attempt}, seqs)
 }
 
-// Lend is Lease for a client that only looks at the messages: the end of the visibility timeout releases them, and counts no failure.
+// Lend puts messages in flight as batch id, for a client that only inspects them. The end of the visibility timeout, until,
+// releases them and counts no failure. seqs must be the result of Next, or a prefix of it.
 func (s *State) Lend(id uint64, now, until int64, seqs []uint64) {
 	s.lease(Op{Do: opLease, Batch: id, At: now, Until: until, Lent: true}, seqs)
 }
 
-// lease applies o to each part of seqs.
+// lease journals and applies the lease operation o, once for each partSize messages of seqs.
 func (s *State) lease(o Op, seqs []uint64) {
 	s.advance(seqs)
 	o.DeliveryConfirmed = s.perMessage
@@ -24,7 +26,7 @@ func (s *State) lease(o Op, seqs []uint64) {
 	}
 }
 
-// keysOf returns Op.Keys for the messages.
+// keysOf returns the hashes of the messages' group keys, in the order of seqs, or nil if none has a key.
 func (s *State) keysOf(seqs []uint64) (keys []uint64) {
 	for i, seq := range seqs {
 		if m := s.tracked[seq]; m != nil && m.key != 0 {
@@ -137,8 +139,9 @@ func (s *State) First(id, seq uint64) bool {
 	return m != nil && m.seq == seq
 }
 
-// CanSettleUnknown reports whether an unknown batch can acknowledge a message: it must be waiting in an unordered group. Such batches come
-// from an earlier version, or from a node that crashed before it journaled the lease.
+// CanSettleUnknown reports whether message seq can be acknowledged although the state does not know batch id, in which it was
+// delivered. That requires an unordered group, and a message that is waiting. Unknown batches come from an earlier version, or
+// from a node that crashed before it journaled the lease.
 func (s *State) CanSettleUnknown(id, seq uint64) bool {
 	m := s.tracked[seq]
 	return !s.ordered && m != nil && m.batch == nil && !s.isExhausted(m) && !s.Knows(id)
@@ -163,7 +166,8 @@ func (s *State) FirstDeliveryOf(seq uint64) int64 {
 // Settle acknowledges the delivery of message seq in batch id.
 func (s *State) Settle(id, seq uint64) { s.SettleAs(id, seq, Acknowledged) }
 
-// SettleAs is Settle with another outcome.
+// SettleAs settles message seq, which is in flight in batch id, so that it is not delivered again. It counts the message under
+// outcome o.
 func (s *State) SettleAs(id, seq uint64, o Outcome) {
 	if b, bit := s.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		s.do(Op{Do: opSettle, Batch: b.id, Indexes: bit, outcome: o})
@@ -193,7 +197,8 @@ func (s *State) Release(id, seq uint64, from int64) {
 	}
 }
 
-// ReturnAll is ReturnBatch if message seq was delivered in batch id.
+// ReturnAll requeues all in-flight messages of batch id, without counting failed attempts. It does nothing unless message seq
+// was delivered in that batch.
 func (s *State) ReturnAll(id, seq uint64) {
 	if b, bit := s.find(id, seq); bit != 0 {
 		s.ReturnBatch(b.id)

@@ -129,8 +129,9 @@ func (b *batch) lastDeadline() int64 {
 	return last
 }
 
-// failedOnTimeout returns the part of the mask over whose timeouts count as failures. In a FIFO group without SQS semantics that is only
-// the first message of each key, because the client never got to the others. seen collects the keys across the parts of a lease.
+// failedOnTimeout returns the mask of the messages whose timeout counts as a failed attempt. The mask over selects all
+// timed-out messages of batch b. In a FIFO group without SQS semantics only the first message of each key counts, because the
+// client never got to the others. seen collects the keys already met, across all parts of a lease.
 func (s *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if b.lent {
 		return 0
@@ -191,7 +192,8 @@ func (s *State) DeadLettered(seq uint64) { s.finishWaiting(seq, DeadLettered) }
 // GiveUpOnly is a limit for SetLimit that no message reaches, so that only GiveUp dead-letters a message.
 const GiveUpOnly = 1 << 30
 
-// GiveUp fails a delivery, and exhausts the message's attempts. The limit must be GiveUpOnly.
+// GiveUp fails the delivery of message seq in batch id for good: the message is dead-lettered regardless of its failure count.
+// The caller must have called SetLimit(GiveUpOnly).
 func (s *State) GiveUp(id, seq uint64, reason string) {
 	if s.Fate(id, seq) != Held {
 		return

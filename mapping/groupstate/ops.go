@@ -98,7 +98,8 @@ func (s *State) Unsaved() []Op {
 	return ops
 }
 
-// withoutSettled moves the batches that were both leased and wholly settled since the last save from ops to s.skipped.
+// withoutSettled removes a batch's operations from ops if the batch was both leased and wholly settled since the last save.
+// Only the sequences of such a batch need to be journaled, so it adds them to s.skipped.
 func (s *State) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {

@@ -78,11 +78,12 @@ type ledger struct {
 	observer      func(Run, Outcome)
 }
 
-// Observe makes the state call f for each range of messages that it counts.
+// Observe registers f, which is called with the range and the outcome whenever messages are counted.
 func (s *State) Observe(f func(Run, Outcome)) { s.ledger.observer = f }
 
-// OpenCounters starts counting at sequence first, unless the counters exist. Messages that are already settled count as Unknown. Unless
-// sure is set, the group's real first sequence may be higher. spare sets Counters.Spared.
+// OpenCounters starts counting outcomes at sequence first, unless the counters exist. Messages that are already settled count
+// as Unknown. If sure is false, the group's real first sequence may be higher. If spare is true, the messages before first do
+// not count as consumed by the group.
 func (s *State) OpenCounters(first uint64, sure, spare bool) {
 	if s.ledger.open {
 		return
@@ -102,10 +103,12 @@ func (s *State) OpenCounters(first uint64, sure, spare bool) {
 	s.ledger.Counters, s.ledger.open, s.ledger.unsaved = c, true, true
 }
 
-// Spared returns Counters.Spared.
+// Spared returns the last sequence before the group's start, if the group started at the end of the queue by default, and
+// otherwise 0. The group has not consumed the messages up to there.
 func (s *State) Spared() uint64 { return s.ledger.Spared }
 
-// OpenSharedCounters is OpenCounters for redriven messages; see Counters.Shared.
+// OpenSharedCounters starts counting the outcomes of redriven messages, unless the counters exist. Their stream also holds
+// other groups' messages, so the length of a range of sequences is not a count of this group's messages.
 func (s *State) OpenSharedCounters() {
 	if !s.ledger.open {
 		s.ledger.Counters = Counters{Shared: true, Partial: s.floor > 0 || len(s.settled) > 0}
@@ -152,14 +155,16 @@ func (s *State) ExpectPurge(last uint64) {
 	}
 }
 
-// CountRemoved counts the unsettled messages up to last, except those in absent. It does not affect delivery.
+// CountRemoved counts the unsettled messages up to sequence last under outcome o, except those in absent. It changes only the
+// counters, not which messages are delivered.
 func (s *State) CountRemoved(last uint64, absent SeqRanges, o Outcome) {
 	if s.countThrough(last, absent, o) {
 		s.SaveCounters()
 	}
 }
 
-// countThrough is CountRemoved without the operation that saves the counters. It reports whether they have changed.
+// countThrough counts the messages up to sequence last under outcome o, except those that are already counted or listed in
+// absent. It reports whether the counters have changed, and so must be journaled.
 func (s *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
 	if !s.ledger.open || last <= max(s.ledger.Counted, s.floor) {
 		return false
@@ -171,7 +176,7 @@ func (s *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
 	return true
 }
 
-// SaveCounters makes the next Unsaved include the counters, even if no message was settled.
+// SaveCounters makes the next journal write include the counters, even if no message was settled.
 func (s *State) SaveCounters() {
 	s.ledger.unsaved = true
 	s.do(Op{Do: opFinish})
@@ -202,7 +207,8 @@ func (s *State) HasUncountedDelivery(last uint64) bool {
 	return false
 }
 
-// SkipTo is Begin for discarding the messages before from. The counts continue, and later settled messages stay settled.
+// SkipTo discards the group's pending messages by moving its read position forward to sequence from, as generation gen. Unlike
+// after a seek, the counts of outcomes continue, and later messages that are settled stay settled.
 func (s *State) SkipTo(gen uint32, from uint64) {
 	before, later := s.ledger.Counters, s.Settled(len(s.settled)).Within(max(from, 1), s.LastKnown())
 	s.Begin(gen, from)
@@ -261,7 +267,8 @@ func (s *State) count(from, to uint64, o Outcome) {
 	l.expected.remove(Run{from, to})
 }
 
-// add does all counting. Missing messages count as Skipped instead of Expired if they were purged.
+// add counts the messages of a range under outcome o. Missing messages count as Skipped instead of Expired if they were purged.
+// All counting goes through this method.
 func (l *ledger) add(r Run, o Outcome) {
 	if o == Absent {
 		return

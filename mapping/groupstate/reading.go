@@ -55,7 +55,8 @@ func (s *State) ReadTo(last uint64) {
 	s.skip(at, last, unread)
 }
 
-// reachTracked reports whether the message just read was known from the journal. In a FIFO group, it becomes deliverable only now.
+// reachTracked is called when the read position reaches message seq. It reports whether the message was already known from the
+// journal. In a FIFO group, such a message becomes deliverable only with this call.
 func (s *State) reachTracked(seq uint64) bool {
 	if len(s.ahead) == 0 || s.ahead[0] != seq {
 		return false
@@ -102,7 +103,7 @@ func (s *State) finishWaiting(seq uint64, o Outcome) {
 // Finish marks the messages in the given sequence ranges as acknowledged, including those in flight.
 func (s *State) Finish(all SeqRanges) { s.FinishAs(all, Acknowledged) }
 
-// FinishAs is Finish with another outcome.
+// FinishAs settles the messages in the given ranges, including those in flight, and counts them under outcome o.
 func (s *State) FinishAs(all SeqRanges, o Outcome) {
 	if len(all) > 0 {
 		s.do(Op{Do: opFinish, Ranges: all, outcome: o})

@@ -19,7 +19,8 @@ func Link(live, redriven *State) {
 // not deliver live messages while there may be some, and Next no longer gives live messages priority.
 func (s *State) BlocksPeer() bool { return s.redriven && s.ordered && s.Full() }
 
-// peerLeads reports whether the next message of a list should come from s.peer.
+// peerLeads reports whether the next message of a list should come from the group's other state. One of the two tracks the
+// queue's messages, and the other the redriven ones.
 func (s *State) peerLeads(id listID) bool {
 	switch {
 	case !s.peer.has(id):
@@ -32,7 +33,7 @@ func (s *State) peerLeads(id listID) bool {
 	return s.peer.redriven
 }
 
-// peerBlocks reports whether the messages of s.peer block a FIFO key.
+// peerBlocks reports whether a FIFO key is blocked by messages with the same key in the group's other state.
 func (s *State) peerBlocks(key uint64) bool {
 	if s.peer == nil {
 		return false

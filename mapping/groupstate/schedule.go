@@ -7,7 +7,7 @@ package groupstate
 // retry (the rest). If a batch took fresh messages and left all retries waiting, the next batch takes retries before fresh
 // messages. The order is not stored: it is rebuilt from the saved failures and sequence numbers.
 
-// listID identifies a list of waiting messages.
+// listID identifies one of the lists into which a state sorts its waiting messages by delivery priority.
 type listID uint8
 
 const (
@@ -19,7 +19,8 @@ const (
 	listCount
 )
 
-// promptStrikes is how many strikes a message may have and still precede fresh ones. With CountEach, it may have none.
+// promptStrikes is how many failures, releases or timeouts a message may have and still be redelivered ahead of new messages.
+// In a group with SQS semantics, a message loses that priority with the first one.
 const promptStrikes = 3
 
 // Next returns up to limit messages to deliver, in order. They stay scheduled until they are passed to Lease.
@@ -30,7 +31,8 @@ func (s *State) Next(now int64, limit int) []uint64 {
 	return s.nextFrom(now, limit, prompt, fresh, retry)
 }
 
-// nextFrom is Next for the given lists of waiting messages. It returns nil if delivery is paused or no message is ready.
+// nextFrom returns up to limit messages to deliver, from the given lists in their order. It returns nil if delivery is paused
+// or no message is ready.
 func (s *State) nextFrom(now int64, limit int, order ...listID) []uint64 {
 	if s.Held(now) {
 		return nil
@@ -58,7 +60,8 @@ func (s *State) nextFrom(now int64, limit int, order ...listID) []uint64 {
 	return seqs
 }
 
-// prepare ends the delays that are over, and refills from the backlogs, for a batch of up to limit messages.
+// prepare readies the state for selecting a batch of up to limit messages. It ends the delays that are over, and gives entries
+// to waiting messages that were kept only as sequence ranges.
 func (s *State) prepare(now int64, limit int) {
 	s.now = now
 	s.endDelays(now)
@@ -91,7 +94,8 @@ func (s *State) fill(seqs []uint64, id listID, limit int) []uint64 {
 	return seqs
 }
 
-// advance updates the round-robin order and retryOwed for messages that are about to be delivered.
+// advance updates the fairness state for messages that are about to be delivered: the round-robin order of keys, and whether
+// retries go first next time.
 func (s *State) advance(seqs []uint64) {
 	var took [listCount]bool
 	for _, seq := range seqs {
@@ -154,7 +158,8 @@ func (s *State) keyChanged(key uint64, k *orderedKey) {
 	}
 }
 
-// classify returns the list in which a message belongs, and its rank there.
+// classify returns the list of waiting messages in which m belongs, and its sort key there. Messages with equal sort keys are
+// ordered by sequence. The list is unlisted if m is in flight or has exhausted its attempts.
 func (s *State) classify(m *message) (listID, int64) {
 	switch {
 	case m.batch != nil || s.isExhausted(m):
@@ -208,7 +213,8 @@ func (s *State) endDelays(by int64) {
 	}
 }
 
-// recordRequeue moves a message to the back of the retry order after a strike. Otherwise it stays ahead of the one that failed.
+// recordRequeue updates the position of a requeued message in the retry order. strike means that it failed, was released or
+// timed out, and it then moves to the back. Otherwise it keeps its position, ahead of the message that caused the requeue.
 func (s *State) recordRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1
@@ -226,8 +232,9 @@ func (s *State) nextTicket() int64 {
 	return s.ticket
 }
 
-// OutOfTurn records that a client responded to message seq, but skipped an earlier one of its key in the batch. That one gets a strike, or
-// a client that always skips it would receive the same batch forever.
+// OutOfTurn records that a client responded to message seq of batch id, but skipped an earlier message of that batch with the
+// same key. The skipped message loses priority as if it had failed. Otherwise a client that always skips it would receive the
+// same batch forever.
 func (s *State) OutOfTurn(id, seq uint64) {
 	if m := s.firstOfKey(id, seq); m != nil && m.seq != seq {
 		s.recordRequeue(m, true)

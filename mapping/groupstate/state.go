@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// MaxKnown limits the unsettled messages that a State tracks. A range in a backlog counts as one.
+// MaxKnown limits the unsettled messages that a State tracks in memory: those that are in flight, have failed, or wait.
+// Consecutive waiting messages of one group key that are kept as a single range of sequences count as one.
 const MaxKnown = 120_000
 
 // keepEnded is how many milliseconds a partly unacknowledged batch is kept after its visibility deadline. Otherwise a node
@@ -14,10 +15,10 @@ const keepEnded = 60_000
 
 // State is the state of one consumer group in one stream: settled ranges, in-flight messages and failure counts.
 type State struct {
-	ordered    bool
-	perMessage bool // treat each message independently of its batch, as SQS does; see CountEach
-	limit      int
-	gen        uint32
+	ordered    bool   // messages of one group key are delivered in order (FIFO)
+	perMessage bool   // treat each message independently of its batch, as SQS does; see CountEach
+	limit      int    // failed attempts after which a message is dead-lettered; 0 means never
+	gen        uint32 // grows with each reset of the read position
 	tagFilter  TagFilter
 	started    bool
 	pause      Pause
@@ -47,11 +48,11 @@ type State struct {
 	settled     SeqRanges // sequence ranges above floor that the group has finished with
 	read        uint64    // sequence number up to which the stream's messages have been read into this State
 	purged      uint64    // the stream has deleted all messages up to this sequence number; some may still be in flight
-	ahead       []uint64
+	ahead       []uint64  // tracked sequences beyond read, which are known only from the journal; sorted
 	tracked     map[uint64]*message
 	orderedKeys map[uint64]*orderedKey // waiting and in-flight messages by group key hash; FIFO groups only
 	keyed       bool                   // a message with a group key has been seen
-	exhausted   []uint64
+	exhausted   []uint64               // messages that have used up their attempts, and await dead-lettering
 	grace       gracePeriods
 	batches     map[uint64]*batch
 	attempts    map[uint64]*batch // batches in flight, by attempt; see attempts.go
@@ -105,11 +106,11 @@ type batch struct {
 	late             uint16        // bit i is set if message i timed out; the failure counts once the batch is marked as received
 	lateReason       string        // failure reason for the timeouts in the late mask
 	withdrawn        uint16        // bit i is set if message i of the batch was removed by Withdraw while in flight
-	received         bool
-	repeated         bool   // a retry of the attempt has also received the batch
-	lent             bool   // a timeout is no failed attempt
-	attempt          uint64 // 0 if the request had none
-	keepUntil        int64  // when the finished batch may be dropped from memory, in Unix milliseconds; 0 while in flight
+	received         bool          // the batch has reached its client, so its timeouts count as failed attempts
+	repeated         bool          // a retry of the attempt has also received the batch
+	lent             bool          // a timeout is no failed attempt
+	attempt          uint64        // 0 if the request had none
+	keepUntil        int64         // when the finished batch may be dropped from memory, in Unix milliseconds; 0 while in flight
 }
 
 // New returns the state of a consumer group that has read nothing yet. If ordered is set (FIFO), a message is not
@@ -141,7 +142,8 @@ func (s *State) CountEach() {
 // Ordered reports whether messages are delivered in FIFO order within each group key.
 func (s *State) Ordered() bool { return s.ordered }
 
-// Begin seeks to sequence from, as generation gen. It ends all deliveries, and clears all failure counts.
+// Begin resets the group's read position, so that delivery starts at sequence from. gen is the group's new generation, which
+// counts such resets. Begin ends all deliveries, and clears all failure counts.
 func (s *State) Begin(gen uint32, from uint64) {
 	s.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
 }
@@ -155,7 +157,8 @@ type Pause struct {
 	Until int64  `json:"until,omitempty"`
 }
 
-// Hold pauses delivery, or resumes it if p.Until has passed. It returns false while another job's pause is active.
+// Hold pauses the group's deliveries until p.Until, while the job p.For moves messages. A time in the past resumes them. It
+// returns false while another job's pause is active.
 func (s *State) Hold(now int64, p Pause) bool {
 	if s.pause.Until > now && s.pause.For != p.For {
 		return false
@@ -169,8 +172,9 @@ func (s *State) Hold(now int64, p Pause) bool {
 // Held reports whether delivery is paused (see Hold) at now, in Unix milliseconds.
 func (s *State) Held(now int64) bool { return s.pause.Until > now }
 
-// SetLimit sets the failures after which a message is dead-lettered; 0 means never. After a change from 0, earlier failures count only with
-// CountEach, because SQS compares the total receive count.
+// SetLimit sets the number of failed attempts after which a message is dead-lettered; 0 means never. When the limit changes
+// from 0, earlier failures do not count towards it. They do count in a group with SQS semantics, because SQS compares the total
+// receive count.
 func (s *State) SetLimit(n int) {
 	if s.unlimited != (n == 0) && !s.perMessage {
 		s.do(Op{Do: opFinish, Unlimited: new(n == 0)})
@@ -211,7 +215,8 @@ func (s *State) Out() int { return s.inFlight }
 // Done reports whether message seq is settled (acknowledged or otherwise finished).
 func (s *State) Done(seq uint64) bool { return seq <= s.floor || s.settled.Has(seq) }
 
-// DoneFrom counts the settled messages above the floor, from sequence first on.
+// DoneFrom counts the messages that were settled out of order, that is, after a message that is still pending. It ignores those
+// before sequence first.
 func (s *State) DoneFrom(first uint64) uint64 { return s.settled.Count(first) }
 
 // LastKnown returns the highest sequence that was read, is settled, or is known from the journal.
@@ -363,7 +368,8 @@ func (s *State) orderedKey(key uint64) *orderedKey {
 	return n
 }
 
-// canFollow reports whether a message of key k may be delivered, given the key's in-flight messages; see CountEach.
+// canFollow reports whether a message of key k may be delivered: none of the key's messages is in flight or, with SQS
+// semantics, only later ones are.
 func (s *State) canFollow(k *orderedKey, seq uint64) bool {
 	return len(k.inFlight) == 0 || s.perMessage && seq < k.inFlight[0]
 }

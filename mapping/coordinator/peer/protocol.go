@@ -19,7 +19,7 @@ const (
 	headerProject  = "Project"
 	headerQueue    = "Queue"
 	headerMethod   = "Topic"   // empty in a probe, which checks whether the node coordinates the queue
-	headerID       = "Once"    // see Request.ID
+	headerID       = "Once"    // the ID of a request that must not be applied twice
 	headerRejected = "Refused" // one of the statuses below, or an error code with its message as the body
 	headerStarting = "Opening" // with statusElsewhere: see ErrStarting
 
@@ -40,9 +40,10 @@ const (
 var (
 	// ErrElsewhere means that the node does not coordinate the queue any more. The request may have been applied.
 	ErrElsewhere = errors.New("another node coordinates the queue")
-	// ErrNotApplied is ErrElsewhere for a request that had no effect.
+	// ErrNotApplied means that the node does not coordinate the queue, and that the request had no effect.
 	ErrNotApplied = fmt.Errorf("%w; the request was not applied", ErrElsewhere)
-	// ErrStarting is ErrNotApplied during a takeover or a handover. The caller should retry at that node, and must not take over.
+	// ErrStarting means that the request had no effect, because the node is taking the queue over or handing it over.
+	// The caller should retry at that node, and must not take over.
 	ErrStarting = fmt.Errorf("%w", ErrNotApplied)
 	// ErrNodeDown means that the coordinator's node failed, possibly after it applied the request.
 	ErrNodeDown = fmt.Errorf("%w: the previous coordinator is down", ErrElsewhere)
