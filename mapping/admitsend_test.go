@@ -70,8 +70,8 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	}
 	s, q := (&fixture{b: b, p: p, queue: queue}).opened(t)
 	filler := store.NewOutgoing(q, domain.Message{Payload: payload(largeBody + largeBody)}, "filler")
-	if err := s.store.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{filler}}); err != nil || filler.Err != nil {
-		t.Fatal(err, filler.Err)
+	if results, err := s.store.Publisher.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{filler}}); err != nil || results[0].Err != nil {
+		t.Fatal(err, results[0].Err)
 	}
 	if err := s.store.StoreDeadLetter(t.Context(), schema.DeadLetter{At: schema.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
 		t.Fatal(err)

@@ -32,8 +32,8 @@ func TestCombinedSendsGetSeparateResults(t *testing.T) {
 						body += strings.Repeat(".", schema.MaxStored)
 					}
 					batch := store.NewBatch(q, domain.Send{Messages: []domain.Message{{Payload: payload(body)}}}, "") // Send would check the size
-					if err := s.store.Publish(t.Context(), q, batch); err != nil || (batch.Messages[0].Err != nil) != large {
-						t.Errorf("message %d of caller %d: %v, %v", i, c, err, batch.Messages[0].Err)
+					if results, err := s.store.Publisher.Publish(t.Context(), q, batch); err != nil || (results[0].Err != nil) != large {
+						t.Errorf("message %d of caller %d: %v, %v", i, c, err, results[0].Err)
 					}
 				}
 			})

@@ -94,7 +94,7 @@ func (b *burst) move(t *testing.T, s *faultyStorage, crashes bool, left uint64) 
 		s.crash = stop
 	}
 	delay.NewMover(delay.Config{
-		Queue: b.q, Storage: s, Memory: b.s.store.Memory, Warn: b.s.store.LimitedLog, Spawn: running.Go, OnStored: func(domain.QueueID, []*store.Outgoing) {},
+		Queue: b.q, Storage: s, Memory: b.s.store.Memory, Warn: b.s.store.LimitedLog, Spawn: running.Go, OnStored: func(domain.QueueID, store.Results) {},
 	}).Resume(ctx)
 	testkit.Eventually(t, func() (string, bool) {
 		n, err := b.s.store.Account.CountToEnd(t.Context(), schema.DelayStream, schema.AllDelayed, 1)

@@ -212,7 +212,7 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 		}
 		for _, text := range []string{"a", "a:l b", "a+600", "a+600 b"} {
 			out := store.NewBatch(q, domain.Send{Key: text, Messages: messagesOf(text)}, "").Messages
-			if err := s.store.Publish(t.Context(), q, store.Batch{Messages: out}); err != nil {
+			if _, err := s.store.Publisher.Publish(t.Context(), q, store.Batch{Messages: out}); err != nil {
 				t.Fatal(err)
 			}
 			again, err := f.b.Send(t.Context(), f.queue, domain.Send{Key: text, Messages: messagesOf(text)})
@@ -242,7 +242,7 @@ func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, q := f.opened(t)
 		all := messagesOf("a b c")
-		if err := s.store.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{store.NewOutgoing(q, all[1], store.MessageID(f.queue, "k", 1))}}); err != nil {
+		if _, err := s.store.Publisher.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{store.NewOutgoing(q, all[1], store.MessageID(f.queue, "k", 1))}}); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {

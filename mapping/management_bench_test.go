@@ -68,10 +68,11 @@ func fill(b *testing.B, f fixture, n int) {
 		for i := range batch {
 			batch[i] = store.NewOutgoing(q, domain.Message{Payload: content}, store.MessageID(f.queue, "", i))
 		}
-		if err := s.store.Publish(b.Context(), q, store.Batch{Messages: batch}); err != nil {
+		results, err := s.store.Publisher.Publish(b.Context(), q, store.Batch{Messages: batch})
+		if err != nil {
 			b.Fatal(err)
 		}
-		if last := batch[len(batch)-1]; last.Err != nil {
+		if last := results[len(results)-1]; last.Err != nil {
 			b.Fatalf("after %d messages: %v", done, last.Err)
 		}
 		done += len(batch)
@@ -123,11 +124,10 @@ func storeDeadLetters(b *testing.B, s *session, ref domain.GroupRef, n int) {
 			batch[i] = store.NewOutgoing(&store.Queue{Queue: domain.Queue{Ref: ref.QueueRef}}, domain.Message{Payload: content}, id)
 			batch[i].Message.Subject = schema.DeadSubject(schema.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
 		}
-		s.store.StoreEach(b.Context(), batch)
-		store.Cancel(batch)
-		for _, o := range batch {
-			if !o.Stored {
-				b.Fatalf("%v, %v", o.Err, o.Last)
+		results, err := s.store.Publisher.PublishRedriven(b.Context(), batch)
+		for _, r := range results {
+			if !r.Stored {
+				b.Fatalf("%v, %v", r.Err, err)
 			}
 		}
 		done += len(batch)

@@ -37,7 +37,8 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 		out = append(out, &store.Outgoing{Delayed: true, Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
 	}
 	for chunk := range slices.Chunk(out, 500) {
-		m.check(s.store.Publish(t.Context(), q, store.Batch{Messages: chunk}))
+		_, failed := s.store.Publisher.Publish(t.Context(), q, store.Batch{Messages: chunk})
+		m.check(failed)
 	}
 	m.check(s.coordinators.PrepareDelay(t.Context(), q))
 	var limit int64

@@ -171,8 +171,8 @@ func TestScheduledMessagesAreDeliveredOnce(t *testing.T) {
 		o := store.NewOutgoing(q, domain.Message{Payload: payload(text), Delay: delay}, domain.MessageID(text))
 		o.Message.Header.Set("Nats-Schedule", "@at "+time.Now().Add(delay).UTC().Format(time.RFC3339Nano))
 		o.Message.Header.Set("Nats-Schedule-Target", due+text)
-		if err := s.store.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{o}}); err != nil || o.Err != nil {
-			t.Fatal(err, o.Err)
+		if results, err := s.store.Publisher.Publish(t.Context(), q, store.Batch{Messages: []*store.Outgoing{o}}); err != nil || results[0].Err != nil {
+			t.Fatal(err, results[0].Err)
 		}
 	}
 	enginetest.Wait(t, func() string {

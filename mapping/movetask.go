@@ -293,10 +293,10 @@ func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []dom
 		return 0, err
 	}
 	defer settle()
-	err = r.s.store.Publish(ctx, target, store.Batch{Messages: out, Order: store.StopAtError})
-	for n < len(out) && out[n].Stored {
+	results, err := r.s.store.Publisher.Publish(ctx, target, store.Batch{Messages: out, Strategy: store.StopAtError})
+	for n < len(results) && results[n].Stored {
 		n++
 	}
-	r.s.coordinators.NotifyStored(target.Ref.Queue, out)
+	r.s.coordinators.NotifyStored(target.Ref.Queue, results)
 	return n, err
 }

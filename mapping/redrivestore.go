@@ -187,31 +187,32 @@ func (r *redrive) storeAt(ctx context.Context, to destination, letters []jsclien
 		return false, err
 	}
 	defer settle()
-	if err := r.store(ctx, to, out); err != nil {
+	results, err := r.store(ctx, to, out)
+	if err != nil {
 		return true, err
 	}
 	if to.group == "" {
-		r.s.coordinators.NotifyStored(to.queue.Ref.Queue, out)
-	} else if err := announce(sequencesOf(out)); err != nil {
+		r.s.coordinators.NotifyStored(to.queue.Ref.Queue, results)
+	} else if err := announce(sequencesOf(results)); err != nil {
 		return true, err
 	}
-	for i, o := range out {
-		if o.Stored {
+	for i, result := range results {
+		if result.Stored {
 			r.unremoved = append(r.unremoved, letters[i].Seq)
 			continue
 		}
 		r.Moved--
 		r.recordFailed(fmt.Sprintf("dead letter %d cannot be stored", letters[i].Seq))
-		if own, ok := errors.AsType[*errcode.Error](o.Err); ok && own.Message != "" {
+		if own, ok := errors.AsType[*errcode.Error](result.Err); ok && own.Message != "" {
 			r.Problem += ": " + own.Message
 		}
 	}
 	return true, nil
 }
 
-func sequencesOf(out []*store.Outgoing) (stored groupstate.SeqRanges) {
-	for i, o := range out {
-		if seq := store.LastSequence(out[i : i+1]); o.Stored && seq > 0 {
+func sequencesOf(results store.Results) (stored groupstate.SeqRanges) {
+	for i, result := range results {
+		if seq := results[i : i+1].LastSequence(); result.Stored && seq > 0 {
 			stored.Add(seq, seq)
 		}
 	}
@@ -245,25 +246,29 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 	}, nil
 }
 
-func (r *redrive) store(ctx context.Context, to destination, out []*store.Outgoing) error {
+// store publishes messages at their destination. A message whose tags a queue has no room for gets that error as its result.
+func (r *redrive) store(ctx context.Context, to destination, out []*store.Outgoing) (store.Results, error) {
 	if to.group != "" {
-		defer store.Cancel(out)
-		return r.s.store.Account.RTTEstimators.Sends.RetryDuringElection(ctx, func(ctx context.Context) error {
-			r.s.store.StoreEach(ctx, out)
-			return store.Unknown(out)
-		})
+		return r.s.store.Publisher.PublishRedriven(ctx, out)
 	}
-	fit := make([]*store.Outgoing, 0, len(out))
+	results := make(store.Results, len(out))
+	var fit []*store.Outgoing
+	var indexes []int
 	check := r.s.store.CheckBatch(to.queue)
-	for _, o := range out {
-		if o.Err = check.MessageTags(ctx, schema.SubjectTags(o.Message.Subject)); o.Err == nil {
-			fit = append(fit, o)
+	for i, o := range out {
+		results[i].Err = check.MessageTags(ctx, schema.SubjectTags(o.Message.Subject))
+		if results[i].Err == nil {
+			fit, indexes = append(fit, o), append(indexes, i)
 		}
 	}
 	if len(fit) == 0 {
-		return nil
+		return results, nil
 	}
-	return r.s.store.Publish(ctx, to.queue, store.Batch{Messages: fit})
+	published, err := r.s.store.Publisher.Publish(ctx, to.queue, store.Batch{Messages: fit})
+	for i, result := range published {
+		results[indexes[i]] = result
+	}
+	return results, err
 }
 
 // forDestination converts a dead letter to the message to publish.

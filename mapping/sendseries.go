@@ -115,7 +115,7 @@ func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Se
 func (s *session) countStoredParts(ctx context.Context, q *store.Queue, req domain.Send) (int, error) {
 	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
 		probe := store.NewOutgoing(q, domain.Message{Delay: req.Messages[0].Delay}, store.MessageID(q.Ref, partKey(req, n-1), 0))
-		if seq, err := s.store.FindDuplicate(ctx, q, probe); err != nil || seq > 0 {
+		if seq, err := s.store.Publisher.FindDuplicate(ctx, q, probe); err != nil || seq > 0 {
 			return n, err
 		}
 	}

@@ -143,7 +143,8 @@ func (ps *pubSub) storeSilently(ref domain.QueueRef, bodies ...string) {
 	for _, body := range bodies {
 		out = append(out, store.NewOutgoing(q, domain.Message{Payload: payload(body)}, store.MessageID(ref, "", 0)))
 	}
-	ps.check(s.store.Publish(ps.t.Context(), q, store.Batch{Messages: out, Order: store.StopAtError}))
+	_, failed := s.store.Publisher.Publish(ps.t.Context(), q, store.Batch{Messages: out, Strategy: store.StopAtError})
+	ps.check(failed)
 }
 
 // stored returns the bodies in a queue's stream. It involves no coordinator.

@@ -21,10 +21,10 @@ func crashes() []overlay.Change {
 		return overlay.Before(file, place, "if planted."+point+" { planted.Crash() }")
 	}
 	return []overlay.Change{
-		at(`Unlucky("send-before")`, "mapping/store/storeeach.go", "	for _, o := range out {\n		o.Last = s.put(o)\n"),
-		at(`Unlucky("send-between")`, "mapping/store/storeeach.go", "		o.Last = s.put(o)\n"),
+		at(`Unlucky("send-before")`, "mapping/store/storeeach.go", "	for _, o := range out {\n		o.last = p.put(o)\n"),
+		at(`Unlucky("send-between")`, "mapping/store/storeeach.go", "		o.last = p.put(o)\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
-		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n	for i, o := range out {\n"),
+		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(results))\n	for i, r := range results {\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	cancelConfirmation := s.coordinators.ConfirmDeliveryLater("),
 		at(`Unlucky("ack")`, "mapping/ack.go", "	if each {\n		return 0, nil\n"),
 		at(`Now("dead")`, "mapping/coordinator/deadletters.go", "		backoff.Reset()\n		for i, d := range exhausted {\n"),

@@ -11,11 +11,11 @@ func mistakes() []overlay.Change {
 	return []overlay.Change{
 		// A send is answered before it is stored.
 		overlay.Before("mapping/store/storeeach.go", "	err := o.call.Committed(ctx, &ack)\n",
-			`if planted.Now("answer-early") { o.Stored = true; return }`),
-		overlay.Before("mapping/store/atomicbatch.go", "	return t.call.Committed(ctx, ",
+			`if planted.Now("answer-early") { o.result.Stored = true; return }`),
+		overlay.Before("mapping/store/atomicbatch.go", "	return b.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),
 		// A message of a batch is left out.
-		overlay.Before("mapping/store/atomicbatch.go", "	if err := t.put(all)",
+		overlay.Before("mapping/store/atomicbatch.go", "	if err := b.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
 		overlay.Before("mapping/coordinator/serving.go", "	buf.Tick(now.UnixMilli(), reasonExpired)\n",

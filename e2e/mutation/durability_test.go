@@ -3,7 +3,7 @@ package mutation
 func durabilityFaults() []fault {
 	return []fault{{
 		name: "delayed messages expire with the retention of their queue",
-		patch: insert("mapping/store/store.go", "o.setOptionalHeaders(m)",
+		patch: insert("mapping/store/outgoing.go", "o.setOptionalHeaders(m)",
 			"if o.Delayed { o.Message.Header.Set(jetstream.MsgTTLHeader, time.Duration(q.KeptFor.Load()).String()) }"),
 		test: "TestDelayedMessagesAndGroupStateOutliveRetention",
 		want: "the delayed message (-want +got)",

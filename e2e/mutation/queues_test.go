@@ -18,7 +18,7 @@ func queueFaults() []fault {
 		want:  "after 1 hibernations, only",
 	}, {
 		name:  "the quota ignores the size of a send",
-		patch: insert("mapping/send.go", "size := store.StoredSize", "out = nil"),
+		patch: insert("mapping/admitsend.go", "size := store.StoredSize", "out = nil"),
 		test:  "TestFullProjectRejectsSendsAndStillDelivers",
 		want:  "fitted in 2 MiB",
 	}, {

@@ -3,7 +3,7 @@ package mutation
 func sendingFaults() []fault {
 	return []fault{{
 		name:  "a send to a stream without a leader is confirmed",
-		patch: insert("mapping/store/store.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.IsTransient(err) { return nil }"),
+		patch: insert("mapping/store/publish.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.IsTransient(err) { return nil }"),
 		test:  "TestSendsSurviveLeaderChanges",
 		want:  "of 200 messages arrived",
 		flags: untilFailure,
@@ -19,7 +19,7 @@ func sendingFaults() []fault {
 		want:  "times in the end",
 	}, {
 		name:  "message IDs do not derive from the idempotency key",
-		patch: swap("mapping/store/store.go", `key == ""`, "true"),
+		patch: swap("mapping/store/outgoing.go", `key == ""`, "true"),
 		test:  "TestIdempotencyKeyDeduplicatesRetries",
 		want:  "the repeated request",
 	}, {

@@ -74,7 +74,7 @@ func (n *Node) AwaitSendsBefore(ctx context.Context, queue domain.QueueRef, coun
 	if n.peers != nil {
 		n.peers.AwaitSendsBefore(ctx, peer.DelaySwitch{Project: queue.Project, Queue: queue.Queue, Count: count}, 1+connectedPeers)
 	} else if m := n.managerOfProject(queue.Project); m != nil {
-		m.Store.FinishSendsBefore(ctx, queue.Queue, count)
+		m.Store.Publisher.FinishSendsBefore(ctx, queue.Queue, count)
 	}
 }
 
@@ -89,6 +89,6 @@ func (n *Node) finishSendsBefore(w peer.DelaySwitch, respond func()) {
 		defer respond()
 		ctx, cancel := context.WithTimeout(m.Store.Base, peer.SwitchTimeout)
 		defer cancel()
-		m.Store.FinishSendsBefore(ctx, w.Queue, w.Count)
+		m.Store.Publisher.FinishSendsBefore(ctx, w.Queue, w.Count)
 	})
 }

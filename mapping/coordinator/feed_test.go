@@ -42,11 +42,12 @@ func (s testNode) store(t *testing.T, body string, n int) uint64 {
 	for i := range out {
 		out[i] = store.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, store.MessageID(s.q.Ref, "", 0))
 	}
-	if err := s.Store.Publish(t.Context(), s.q, store.Batch{Messages: out}); err != nil || out[0].Err != nil {
-		t.Fatal(err, out[0].Err)
+	results, err := s.Store.Publisher.Publish(t.Context(), s.q, store.Batch{Messages: out})
+	if err != nil || results[0].Err != nil {
+		t.Fatal(err, results[0].Err)
 	}
-	s.NotifyStored(s.q.Ref.Queue, out)
-	return store.LastSequence(out)
+	s.NotifyStored(s.q.Ref.Queue, results)
+	return results.LastSequence()
 }
 
 // expect receives and acknowledges exactly a range of messages, in order.

@@ -90,8 +90,8 @@ func (s testNode) send(t *testing.T, bodies ...string) {
 	t.Helper()
 	for _, body := range bodies {
 		one := store.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, store.MessageID(s.q.Ref, "", 0))
-		if err := s.Store.Publish(t.Context(), s.q, store.Batch{Messages: []*store.Outgoing{one}}); err != nil || one.Err != nil {
-			t.Fatalf("send %s: %v, %v", body, err, one.Err)
+		if results, err := s.Store.Publisher.Publish(t.Context(), s.q, store.Batch{Messages: []*store.Outgoing{one}}); err != nil || results[0].Err != nil {
+			t.Fatalf("send %s: %v, %v", body, err, results[0].Err)
 		}
 	}
 	s.NotifySent(s.q.Ref.Queue)

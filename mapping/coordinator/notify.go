@@ -33,9 +33,9 @@ func (c *Coordinator) announce(last uint64) {
 // NotifySent notifies the queue's coordinator, on any node, that messages were stored.
 func (m *Manager) NotifySent(queue domain.QueueID) { m.NotifyStored(queue, nil) }
 
-// NotifyStored is NotifySent with the messages. Their sequence saves the coordinator a request for the end of the stream.
-func (m *Manager) NotifyStored(queue domain.QueueID, out []*store.Outgoing) {
-	last := store.LastSequence(out)
+// NotifyStored is NotifySent with the results of publishing. Their sequence saves the coordinator a request for the end of the stream.
+func (m *Manager) NotifyStored(queue domain.QueueID, stored store.Results) {
+	last := stored.LastSequence()
 	if c := m.CoordinatorOf(queue); c != nil {
 		c.announce(last)
 		return

@@ -25,7 +25,7 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 		out[i] = store.NewOutgoing(s.q, domain.Message{Payload: []byte(key), GroupKey: key}, store.MessageID(s.q.Ref, "", 0))
 	}
 	for some := range slices.Chunk(out, 100) {
-		if err := s.Store.Publish(t.Context(), s.q, store.Batch{Messages: some}); err != nil {
+		if _, err := s.Store.Publisher.Publish(t.Context(), s.q, store.Batch{Messages: some}); err != nil {
 			t.Fatal(err)
 		}
 	}

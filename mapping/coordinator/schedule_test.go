@@ -21,7 +21,7 @@ func (s testNode) storeSilently(t *testing.T, messages ...domain.Message) {
 		for _, m := range some {
 			out = append(out, store.NewOutgoing(s.q, m, store.MessageID(s.q.Ref, "", 0)))
 		}
-		if err := s.Store.Publish(t.Context(), s.q, store.Batch{Messages: out}); err != nil {
+		if _, err := s.Store.Publisher.Publish(t.Context(), s.q, store.Batch{Messages: out}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -28,7 +28,7 @@ type Config struct {
 	// ReadBySeq reads messages by sequence, and omits those that were deleted.
 	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]jsclient.Message, error)
 	// OnStored is called after each attempt to store messages in the queue.
-	OnStored func(domain.QueueID, []*store.Outgoing)
+	OnStored func(domain.QueueID, store.Results)
 	// Transfer, if set, runs the move of each batch. It may postpone it.
 	Transfer func(context.Context, func() error) error
 }

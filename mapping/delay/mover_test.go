@@ -69,20 +69,20 @@ func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from ui
 	return nil, nil
 }
 
-func (s *memoryStorage) Publish(_ context.Context, _ *store.Queue, b store.Batch) error {
-	out := b.Messages
+func (s *memoryStorage) Publish(_ context.Context, _ *store.Queue, b store.Batch) (store.Results, error) {
+	results := make(store.Results, len(b.Messages))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failStores--; s.failStores >= 0 {
-		return errors.New("no leader")
+		return results, errors.New("no leader")
 	}
-	for _, o := range out {
-		o.Stored = true
+	for i, o := range b.Messages {
+		results[i].Stored = true
 		if id := string(o.Message.Data); s.moved[id].IsZero() {
 			s.moved[id] = time.Now()
 		}
 	}
-	return nil
+	return results, nil
 }
 
 func (s *memoryStorage) Append(_ context.Context, m *nats.Msg, _ string) (uint64, error) {
@@ -123,7 +123,7 @@ func newTestMover() (*Mover, *memoryStorage) {
 	var m *Mover
 	m = NewMover(Config{
 		Queue: q, Storage: s, Memory: tenancy.NewMemoryLedger(1 << 30).Account("p"), Warn: discardWarnings{}, Spawn: func(f func()) { go f() },
-		OnStored: func(domain.QueueID, []*store.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
+		OnStored: func(domain.QueueID, store.Results) { m.Active() }, // deadlocks if the mover holds its lock
 	})
 	return m, s
 }

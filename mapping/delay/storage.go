@@ -38,7 +38,7 @@ type Storage interface {
 	Count(ctx context.Context, stream, filter string, from uint64) (uint64, error)
 	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)
 	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
-	Publish(context.Context, *store.Queue, store.Batch) error
+	Publish(context.Context, *store.Queue, store.Batch) (store.Results, error)
 	// Append stores an entry in the delay stream under a deduplication ID, and returns its sequence.
 	Append(ctx context.Context, m *nats.Msg, id string) (uint64, error)
 	Remove(ctx context.Context, stream string, seqs []uint64) error
@@ -53,8 +53,8 @@ type projectStorage struct {
 	project *store.Project
 }
 
-func (s projectStorage) Publish(ctx context.Context, q *store.Queue, b store.Batch) error {
-	return s.project.Publish(ctx, q, b)
+func (s projectStorage) Publish(ctx context.Context, q *store.Queue, b store.Batch) (store.Results, error) {
+	return s.project.Publisher.Publish(ctx, q, b)
 }
 
 func (s projectStorage) Append(ctx context.Context, m *nats.Msg, id string) (uint64, error) {

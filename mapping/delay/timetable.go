@@ -160,13 +160,12 @@ func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error
 	for i, d := range pending {
 		out[i] = &store.Outgoing{Message: d.InQueue()}
 	}
-	err := c.Storage.Publish(ctx, c.Queue, store.Batch{Messages: out, Order: store.Together})
+	results, err := c.Storage.Publish(ctx, c.Queue, store.Batch{Messages: out, Strategy: store.Together})
 	for i, d := range pending {
-		if d.Moved = out[i].Stored; !d.Moved {
-			err = cmp.Or(err, out[i].Err, out[i].Last)
-		}
+		d.Moved = results[i].Stored
+		err = cmp.Or(err, results[i].Err)
 	}
-	c.OnStored(t.queue(), out)
+	c.OnStored(t.queue(), results)
 	failed := remove(ctx, c.Storage, batch)
 	for _, d := range batch {
 		if d.Removed = failed == nil && (!isNeeded(d) || d.Payload == nil); d.Removed { // without a payload, the leader lacks it

@@ -36,7 +36,7 @@ type Notifier interface {
 	// PrepareDelay must succeed before delayed messages are stored.
 	PrepareDelay(context.Context, *store.Queue) error
 	NotifyDelayed(*store.Queue, []*store.Outgoing)
-	NotifyStored(domain.QueueID, []*store.Outgoing)
+	NotifyStored(domain.QueueID, store.Results)
 }
 
 // A QueueTarget stores copies of one group's messages in another queue. It is not safe for concurrent use.
@@ -218,12 +218,13 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *store
 	if err := check.RecordDelayed(ctx); err != nil {
 		return err
 	}
-	err = t.publish(ctx, to, out)
+	results, err := t.publish(ctx, to, out)
 	if err != nil && delay > 0 {
 		return err // the delay stream also accepts messages for a deleted queue
 	}
-	for i, o := range out {
-		if err = cmp.Or(err, o.Err); o.Stored {
+	for i, r := range results {
+		err = cmp.Or(err, r.Err)
+		if r.Stored {
 			b.Results[indexes[i]] = result
 			if t.sender == "" {
 				b.Destination = to.Ref.Queue
@@ -245,40 +246,53 @@ func (t *QueueTarget) letterOf(b *Batch, i int) schema.DeadLetter {
 	return l
 }
 
-// publish stores copies, of which all or none are delayed.
-func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) error {
-	p := t.Project
-	settleQueue, err := t.Notifier.AdmitCopies(ctx, to, store.StoredSize(out))
-	if err == nil {
-		defer settleQueue()
-	} else if !isFull(err) {
-		return err
-	} else if seq, failed := p.FindDuplicate(ctx, to, out[0]); failed != nil || seq == 0 { // a retry must not go to another queue as well
-		return cmp.Or(failed, err)
-	}
-	var settle func()
-	if t.sender == "" {
-		settle, err = p.Quota.ReserveForwarded(ctx, store.StoredSize(out))
-	} else { // the reserve is for emptying the project's own topics
-		settle, err = p.Quota.Reserve(ctx, store.StoredSize(out))
-	}
+// publish stores copies, of which all or none are delayed. If it fails before it has published any, there are no results.
+func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) (store.Results, error) {
+	settle, err := t.reserve(ctx, to, out)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer settle()
 	batch := store.Batch{Messages: out}
 	if out[0].Delayed {
 		if err := t.Notifier.PrepareDelay(ctx, to); err != nil {
-			return store.ToError(err)
+			return nil, store.ToError(err)
 		}
 		defer t.Notifier.NotifyDelayed(to, out)
-		return p.Publish(ctx, to, batch)
+		return t.Project.Publisher.Publish(ctx, to, batch)
 	}
-	defer t.Notifier.NotifyStored(to.Ref.Queue, out)
 	if t.Source.Mode == domain.FIFO || to.Mode == domain.FIFO {
-		batch.Order = store.StopAtError
+		batch.Strategy = store.StopAtError
 	}
-	return p.Publish(ctx, to, batch)
+	results, err := t.Project.Publisher.Publish(ctx, to, batch)
+	t.Notifier.NotifyStored(to.Ref.Queue, results)
+	return results, err
+}
+
+// reserve reserves room for copies in a queue and its project, until the caller calls settle.
+func (t *QueueTarget) reserve(ctx context.Context, to *store.Queue, out []*store.Outgoing) (settle func(), _ error) {
+	size := store.StoredSize(out)
+	settleQueue, err := t.Notifier.AdmitCopies(ctx, to, size)
+	if isFull(err) { // if an earlier attempt has stored the first copy here, the batch must not go to another queue as well
+		seq, failed := t.Project.Publisher.FindDuplicate(ctx, to, out[0])
+		if failed != nil || seq == 0 {
+			return nil, cmp.Or(failed, err)
+		}
+		settleQueue, err = func() {}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	reserveInProject := t.Project.Quota.ReserveForwarded
+	if t.sender != "" { // the reserve above the quota is only for emptying the project's own topics
+		reserveInProject = t.Project.Quota.Reserve
+	}
+	settleProject, err := reserveInProject(ctx, size)
+	if err != nil {
+		settleQueue()
+		return nil, err
+	}
+	return func() { settleProject(); settleQueue() }, nil
 }
 
 // CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes

@@ -14,20 +14,20 @@ func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	batch := func() *atomicBatch {
-		b := &atomicBatch{s: s}
+		b := &atomicBatch{publisher: s.Publisher}
 		for i := range 4 {
 			id := MessageID(q.Ref, "key", i)
-			b.out = append(b.out, NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id))
+			b.out = append(b.out, &flight{Outgoing: NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id)})
 		}
-		t.Cleanup(func() { b.release(); Cancel(b.out) })
+		t.Cleanup(func() { b.release(); stopListening(b.out) })
 		return b
 	}
 	unanswered := func(b *atomicBatch) (n int) {
 		for _, o := range b.out {
-			if o.Err != nil {
-				t.Fatalf("refused: %v", o.Err)
+			if o.result.Err != nil {
+				t.Fatalf("refused: %v", o.result.Err)
 			}
-			if !o.Stored {
+			if !o.result.Stored {
 				n++
 			}
 		}
@@ -36,7 +36,7 @@ func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	store := func(b *atomicBatch) { // retries, because a new stream's leader may not be known to all nodes yet
 		enginetest.Wait(t, func() string {
 			if b.store(t.Context()); unanswered(b) != 0 {
-				return fmt.Sprintf("%d messages are not stored: %v", unanswered(b), b.out[len(b.out)-1].Last)
+				return fmt.Sprintf("%d messages are not stored: %v", unanswered(b), b.out[len(b.out)-1].last)
 			}
 			return ""
 		})
@@ -46,9 +46,9 @@ func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	if store(again); !again.oneByOne {
 		t.Fatal("a repeated batch is not found")
 	}
-	Cancel(again.out)
+	stopListening(again.out)
 	for _, o := range again.out[1:] {
-		o.Stored = false // simulate acknowledgements that timed out
+		o.result.Stored = false // simulate acknowledgements that timed out
 	}
 	store(again)
 	want := []string{"m0", "m1", "m2", "m3"}

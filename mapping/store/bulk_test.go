@@ -14,22 +14,22 @@ import (
 )
 
 // storeFunc makes one attempt to store a request of n messages with an Idempotency-Key.
-type storeFunc func(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error)
+type storeFunc func(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) (Results, error)
 
-func withIDHeaders(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error) {
+func withIDHeaders(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) (Results, error) {
 	out := namedRequest(q, key, fingerprint, n)
-	return out, s.Publish(ctx, q, Batch{Messages: out, shared: true})
+	return s.Publisher.Publish(ctx, q, Batch{Messages: out, Strategy: sharedID})
 }
 
-func withBatchID(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error) {
+func withBatchID(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) (Results, error) {
 	b := newBulk(q, domain.Send{Key: key, Messages: slices.Repeat([]domain.Message{{Payload: []byte("a")}}, n)}, fingerprint)
-	return b.Messages, s.Publish(ctx, q, b)
+	return s.Publisher.Publish(ctx, q, b)
 }
 
 // storeKeyed retries a request with an Idempotency-Key like a client, and returns the IDs of its response.
 func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string, n int) (ids []domain.MessageID) {
 	t.Helper()
-	var out []*Outgoing
+	var out Results
 	err := error(&errcode.Error{Code: errcode.Unavailable})
 	for ctx := testkit.Context(t); Has(err, errcode.Unavailable) && ctx.Err() == nil; {
 		out, err = store(ctx, s, q, key, "fingerprint", n)

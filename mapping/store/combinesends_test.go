@@ -25,13 +25,13 @@ func TestCancelledSendDoesNotBlockCombinedSends(t *testing.T) {
 		return []*Outgoing{o}
 	}
 	// Warm up the new stream: a single attempt succeeds only once all nodes know its leader.
-	if err := s.Publish(t.Context(), q, Batch{Messages: message("first")}); err != nil {
+	if _, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: message("first")}); err != nil {
 		t.Fatal(err)
 	}
 	q.combiner.busy = true // simulate a batch in progress
 	left, leave := context.WithCancel(t.Context())
 	gone, stays := make(chan bool), make(chan bool)
-	go func() { gone <- q.combiner.store(left, s, message("left")) }()
+	go func() { gone <- q.combiner.store(left, s.Publisher, newFlights(message("left"))) }()
 	waiting := func(n int) func() string {
 		return func() string {
 			q.combiner.mu.Lock()
@@ -43,7 +43,7 @@ func TestCancelledSendDoesNotBlockCombinedSends(t *testing.T) {
 		}
 	}
 	enginetest.Wait(t, waiting(1))
-	go func() { stays <- q.combiner.store(t.Context(), s, message("stays")) }()
+	go func() { stays <- q.combiner.store(t.Context(), s.Publisher, newFlights(message("stays"))) }()
 	enginetest.Wait(t, waiting(2))
 	leave()
 	if <-gone {
@@ -65,8 +65,8 @@ func TestCombinerIsIdleAfterAllSends(t *testing.T) {
 	for i := range 20 {
 		all.Go(func() {
 			one := NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, MessageID(q.Ref, "", 0))
-			if err := s.Publish(t.Context(), q, Batch{Messages: []*Outgoing{one}}); err != nil || !one.Stored {
-				t.Errorf("message %d: %v, %v", i, err, one.Err)
+			if results, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: []*Outgoing{one}}); err != nil || !results[0].Stored {
+				t.Errorf("message %d: %v, %v", i, err, results[0].Err)
 			}
 		})
 	}

@@ -25,7 +25,7 @@ type delaySwitches struct {
 
 // beginKeyedSend returns the queue's delay once no node runs a keyed send that has chosen the other stream.
 // The caller must call done when its send has ended.
-func (s *Project) beginKeyedSend(ctx context.Context, q *Queue) (delay time.Duration, done func()) {
+func (p *Publisher) beginKeyedSend(ctx context.Context, q *Queue) (delay time.Duration, done func()) {
 	w := &q.switches
 	q.mu.Lock()
 	delay = time.Duration(q.sendDelay.Load())
@@ -37,7 +37,7 @@ func (s *Project) beginKeyedSend(ctx context.Context, q *Queue) (delay time.Dura
 	q.mu.Unlock()
 
 	if awaited < count {
-		s.Host.Coordinators.AwaitSendsBefore(ctx, q.Ref, count, s.Host.Cluster.ConnectedPeers())
+		p.project.Host.Coordinators.AwaitSendsBefore(ctx, q.Ref, count, p.project.Host.Cluster.ConnectedPeers())
 		q.mu.Lock()
 		if ctx.Err() == nil {
 			w.awaited = max(w.awaited, count)
@@ -56,12 +56,12 @@ func (s *Project) beginKeyedSend(ctx context.Context, q *Queue) (delay time.Dura
 
 // FinishSendsBefore makes this node learn of a queue's switch, and waits for the keyed sends that it began before that switch.
 // It also returns when ctx ends or the queue cannot be read, because the waiting node then proceeds anyway.
-func (s *Project) FinishSendsBefore(ctx context.Context, id domain.QueueID, count uint64) {
-	q, err := s.Queue(ctx, id)
+func (p *Publisher) FinishSendsBefore(ctx context.Context, id domain.QueueID, count uint64) {
+	q, err := p.project.Queue(ctx, id)
 	if err != nil {
 		return
 	}
-	if _, err := s.FreshRecord(ctx, q); err != nil {
+	if _, err := p.project.FreshRecord(ctx, q); err != nil {
 		return
 	}
 	for q.runsSendsBefore(count) && tick.Sleep(ctx, switchPoll) {

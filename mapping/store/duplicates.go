@@ -22,22 +22,22 @@ const (
 
 // compareDuplicates resolves the messages with an Idempotency-Key that JetStream has reported as duplicates. Each is stored if the
 // same request has stored its deduplication ID, and otherwise rejected with KeyReused.
-func (s *Project) compareDuplicates(ctx context.Context, out []*Outgoing) {
-	var unproven []*Outgoing
+func (p *Publisher) compareDuplicates(ctx context.Context, out []*flight) {
+	var unproven []*flight
 	for _, o := range out {
 		switch {
 		case !o.ack.Duplicate:
 		case o.followsClaim():
-			o.Stored = true
+			o.result.Stored = true
 		default:
 			unproven = append(unproven, o)
 		}
 	}
 	var reads panics.Group
 	reads.SetLimit(ParallelReads)
-	for _, o := range s.compareInRanges(ctx, unproven) {
+	for _, o := range p.compareInRanges(ctx, unproven) {
 		reads.Go(func() error {
-			o.recordResult(ctx, s.compareStored(ctx, o, o.ack.Stream, o.ack.Sequence))
+			o.recordResult(ctx, p.compareStored(ctx, o, o.ack.Stream, o.ack.Sequence))
 			return nil
 		})
 	}
@@ -46,20 +46,20 @@ func (s *Project) compareDuplicates(ctx context.Context, out []*Outgoing) {
 
 // followsClaim reports whether a duplicate is known to belong to its request without a read. The request's first message has claimed the
 // key, and no other request stores a message under a claimed key. So a later message in the same stream is this request's.
-func (o *Outgoing) followsClaim() bool {
+func (o *flight) followsClaim() bool {
 	first := o.claim
-	return first != nil && first.Stored && first.ack.Stream == o.ack.Stream && first.ack.Sequence < o.ack.Sequence
+	return first != nil && first.result.Stored && first.ack.Stream == o.ack.Stream && first.ack.Sequence < o.ack.Sequence
 }
 
 // compareInRanges resolves duplicates with reads of many messages each, and returns the others. It stops when a read finds few,
 // because their stored messages were removed, or lie far apart.
-func (s *Project) compareInRanges(ctx context.Context, duplicates []*Outgoing) (rest []*Outgoing) {
-	slices.SortFunc(duplicates, func(a, b *Outgoing) int {
+func (p *Publisher) compareInRanges(ctx context.Context, duplicates []*flight) (rest []*flight) {
+	slices.SortFunc(duplicates, func(a, b *flight) int {
 		return cmp.Or(cmp.Compare(a.ack.Stream, b.ack.Stream), cmp.Compare(a.ack.Sequence, b.ack.Sequence))
 	})
 	for len(duplicates) > domain.MaxBatch {
 		from, before := duplicates[0].ack, len(duplicates)
-		stored, err := s.Account.Scan(ctx, from.Stream, ">", from.Sequence, len(duplicates), duplicateScanBytes)
+		stored, err := p.project.Account.Scan(ctx, from.Stream, ">", from.Sequence, len(duplicates), duplicateScanBytes)
 		if err != nil {
 			break // the single reads report it
 		}
@@ -69,7 +69,7 @@ func (s *Project) compareInRanges(ctx context.Context, duplicates []*Outgoing) (
 				o.recordResult(ctx, o.adoptStored(stored[i]))
 			}
 		}
-		duplicates = slices.DeleteFunc(duplicates, (*Outgoing).isResolved)
+		duplicates = slices.DeleteFunc(duplicates, (*flight).isResolved)
 		if before-len(duplicates) < domain.MaxBatch {
 			break
 		}
@@ -79,14 +79,14 @@ func (s *Project) compareInRanges(ctx context.Context, duplicates []*Outgoing) (
 
 // findStored marks those of the messages as stored whose deduplication IDs the stream knows, and sets their sequences. It looks them up
 // concurrently, because an ordered send publishes one at a time. After an error, the others stay unresolved.
-func (s *Project) findStored(ctx context.Context, out []*Outgoing) {
+func (p *Publisher) findStored(ctx context.Context, out []*flight) {
 	lookups, ctx := panics.WithContext(ctx)
 	lookups.SetLimit(ParallelReads)
 	for _, o := range out {
 		lookups.Go(func() error {
 			return jsclient.RetryDuringElection(ctx, func(ctx context.Context) (err error) {
-				o.Sequence, err = s.lookupDeduplicationID(ctx, o.Message.Subject, o.deduplicationID())
-				o.Stored = o.Sequence > 0
+				o.result.Sequence, err = p.lookupDeduplicationID(ctx, o.Message.Subject, o.deduplicationID())
+				o.result.Stored = o.result.Sequence > 0
 				return err
 			})
 		})

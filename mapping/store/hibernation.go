@@ -324,9 +324,9 @@ func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 }
 
 // isOutdated reports whether valid messages reached an obsolete stream, or one that is about to be migrated. A retry can succeed.
-func isOutdated(err error, out ...*Outgoing) bool {
+func isOutdated(err error, out ...*flight) bool {
 	if jsclient.Code(err) == jsclient.CodeTooLarge {
-		return !slices.ContainsFunc(out, func(o *Outgoing) bool { return o.Message.Size() > schema.MaxStored })
+		return !slices.ContainsFunc(out, func(o *flight) bool { return o.Message.Size() > schema.MaxStored })
 	}
 	return jsclient.Code(err) == jsclient.CodeOtherStream
 }

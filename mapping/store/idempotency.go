@@ -48,7 +48,7 @@ func newIdempotent(q *Queue, m domain.Message, keyedID domain.MessageID, request
 		id = DerivedID([]byte(string(keyedID) + request))
 	}
 	o := NewOutgoing(q, m, id)
-	o.keyedID, o.fingerprint = keyedID, request
+	o.keyedID, o.fingerprint, o.derivedID = keyedID, request, hasDerivedID(m)
 	o.Message.Header[jetstream.MsgIDHeader] = []string{string(keyedID)}
 	o.Message.Header[schema.HeaderRequest] = []string{request}
 	return o
@@ -63,45 +63,45 @@ func hasDerivedID(m domain.Message) bool {
 	return m.Delay <= schema.ShortDelay/2
 }
 
-// storeOnce stores a keyed request, whose parts are now and later. A repeat stores nothing, and a different request gets KeyReused.
-func (s *Project) storeOnce(ctx context.Context, q *Queue, out, now, later []*Outgoing) error {
-	defer Cancel(out)
+// storeOnce implements the strategy keyed for a request, whose parts are now and later. A repeat stores nothing, and a different request gets KeyReused.
+func (p *Publisher) storeOnce(ctx context.Context, q *Queue, out, now, later []*flight) error {
+	defer stopListening(out)
 	first := out[0]
-	t := &atomicBatch{s: s, out: now}
+	t := &atomicBatch{publisher: p, out: now}
 	defer t.release()
 	storeNow := t.store
 	if len(now) < 2 {
-		storeNow = func(ctx context.Context) { s.StoreEach(ctx, now) }
+		storeNow = func(ctx context.Context) { p.storeEach(ctx, now) }
 	}
 	begin := storeNow
 	if first.Delayed {
-		begin = func(ctx context.Context) { s.StoreEach(ctx, out[:1]) }
+		begin = func(ctx context.Context) { p.storeEach(ctx, out[:1]) }
 	}
 	looked := false
-	return s.retrySend(ctx, q, func(ctx context.Context) error {
+	return p.retrySend(ctx, q, func(ctx context.Context) error {
 		if !looked {
-			if err := s.checkOtherStream(ctx, q, first); err != nil {
+			if err := p.checkOtherStream(ctx, q, first); err != nil {
 				return err
 			}
 			looked = true
 		}
-		if !first.Stored {
+		if !first.result.Stored {
 			begin(ctx)
 		}
 		switch {
-		case Has(first.Err, errcode.KeyReused):
-			return first.Err
-		case first.Err != nil:
+		case Has(first.result.Err, errcode.KeyReused):
+			return first.result.Err
+		case first.result.Err != nil:
 			for _, o := range out {
-				o.Err = cmp.Or(o.Err, first.Err)
+				o.result.Err = cmp.Or(o.result.Err, first.result.Err)
 			}
 			return nil
-		case !first.Stored:
-			return first.Last
+		case !first.result.Stored:
+			return first.last
 		}
 		storeNow(ctx)
-		s.StoreEach(ctx, later)
-		return Unknown(out)
+		p.storeEach(ctx, later)
+		return unresolved(out)
 	})
 }
 
@@ -111,18 +111,18 @@ var ErrOtherStream error = errcode.Wrap(errcode.KeyReused, errors.New("the key i
 
 // checkOtherStream returns ErrOtherStream if the key of a request's first message was used in the other stream. Delayed and immediate
 // messages are in separate streams, and JetStream deduplicates per stream.
-func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
+func (p *Publisher) checkOtherStream(ctx context.Context, q *Queue, first *flight) error {
 	if first.Delayed {
-		at, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(q.Ref.Queue, nil), first.keyedID)
+		at, err := p.lookupDeduplicationID(ctx, schema.MessageSubject(q.Ref.Queue, nil), first.keyedID)
 		if at > 0 {
 			return ErrOtherStream
 		}
 		return err
 	}
-	if !s.Delays.Load() {
+	if !p.project.Delays.Load() {
 		return nil
 	}
-	at, err := s.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, string(first.keyedID), time.Unix(0, 0)), first.keyedID)
+	at, err := p.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, string(first.keyedID), time.Unix(0, 0)), first.keyedID)
 	if at > 0 {
 		return ErrOtherStream
 	}
@@ -134,8 +134,8 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 
 // lookupDeduplicationID returns the sequence that holds a deduplication ID, or 0. It publishes a probe to subject, which the stream rejects
 // or reports as a duplicate, so nothing is stored.
-func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id domain.MessageID) (at uint64, err error) {
-	c, err := s.Account.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
+func (p *Publisher) lookupDeduplicationID(ctx context.Context, subject string, id domain.MessageID) (at uint64, err error) {
+	c, err := p.project.Account.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
 		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(jsclient.NoSequence, 10)},
 	}})
@@ -155,11 +155,11 @@ func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id 
 var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
 
 // compareStored returns KeyReused unless the message at a sequence exists and came from the same request as o.
-func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
-	m, err := s.storedOrCopy(ctx, stream, at)
+func (p *Publisher) compareStored(ctx context.Context, o *flight, stream string, at uint64) error {
+	m, err := p.storedOrCopy(ctx, stream, at)
 	switch {
 	case jsclient.Code(err) == jsclient.CodeNoMessage && stream == schema.DelayStream:
-		return s.compareMoved(ctx, o)
+		return p.compareMoved(ctx, o.Outgoing)
 	case jsclient.Code(err) == jsclient.CodeNoMessage:
 		return ErrKeyPurged
 	case err != nil:
@@ -169,10 +169,10 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 }
 
 // storedOrCopy is GetStored, but also finds a queue's message that has been copied out of its stream.
-func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (jsclient.Message, error) {
-	m, err := s.Account.GetStored(ctx, stream, at)
+func (p *Publisher) storedOrCopy(ctx context.Context, stream string, at uint64) (jsclient.Message, error) {
+	m, err := p.project.Account.GetStored(ctx, stream, at)
 	if queue, ok := schema.ParseStreamName(stream); ok && jsclient.Code(err) == jsclient.CodeNoMessage {
-		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
+		if copied, failed := p.project.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
 			return copied, failed
 		}
 	}
@@ -180,11 +180,11 @@ func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (j
 }
 
 // adoptStored gives o the ID of f if both came from the same request, and otherwise returns KeyReused.
-func (o *Outgoing) adoptStored(f jsclient.Message) error {
+func (o *flight) adoptStored(f jsclient.Message) error {
 	if !o.sameRequest(f) {
 		return &errcode.Error{Code: errcode.KeyReused}
 	}
-	o.ID = schema.IDOf(f)
+	o.result.ID = schema.IDOf(f)
 	return nil
 }
 
@@ -199,21 +199,21 @@ func (o *Outgoing) sameRequest(f jsclient.Message) bool {
 
 // compareMoved is compareStored for a delayed message that has come due. A replaced leader could miss it, so after a miss it confirms the
 // leaders and searches again. A second miss is KeyReused, because a different request's message has a different ID.
-func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
-	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+func (p *Publisher) compareMoved(ctx context.Context, o *Outgoing) error {
+	if err := p.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
 	}
 	queue, _ := schema.QueueOfSubject(o.Message.Header.Get(schema.HeaderSubject))
-	if err := s.Account.ConfirmLeader(ctx, schema.DelayStream); err != nil {
+	if err := p.project.Account.ConfirmLeader(ctx, schema.DelayStream); err != nil {
 		return err
 	}
-	switch err := s.Account.ConfirmLeader(ctx, schema.StreamName(queue)); {
+	switch err := p.project.Account.ConfirmLeader(ctx, schema.StreamName(queue)); {
 	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
-		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MarkTransient(err))
+		return cmp.Or(p.project.CheckExists(ctx, queue), jsclient.MarkTransient(err))
 	case err != nil:
 		return err
 	}
-	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+	if err := p.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
 	}
 	return errcode.Errorf(errcode.KeyReused, "the Idempotency-Key was used less than two minutes ago, for another request or for a message that has been cancelled or purged: nothing was stored")
@@ -222,8 +222,8 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 var errNotDue = errors.New("no message with the id has come due")
 
 // compareDue returns errNotDue unless the queue has o's ID. That derives from the content, so a match proves the same request.
-func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
-	at, err := s.lookupDeduplicationID(ctx, o.Message.Header.Get(schema.HeaderSubject), o.ID)
+func (p *Publisher) compareDue(ctx context.Context, o *Outgoing) error {
+	at, err := p.lookupDeduplicationID(ctx, o.Message.Header.Get(schema.HeaderSubject), o.ID)
 	if err == nil && at == 0 {
 		return errNotDue
 	}
@@ -231,16 +231,16 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 }
 
 // FindDuplicate returns the sequence that holds o's deduplication ID, or 0. It stores nothing, and resumes no hibernating queue.
-func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
-	id, err := s.presentID(ctx, q, o, cmp.Or(o.Message.Header.Get(jetstream.MsgIDHeader), string(o.keyedID)))
+func (p *Publisher) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
+	id, err := p.presentID(ctx, q, o, cmp.Or(o.Message.Header.Get(jetstream.MsgIDHeader), string(o.keyedID)))
 	if err != nil {
 		return 0, err
 	}
 	err = jsclient.RetryDuringElection(ctx, func(ctx context.Context) (err error) {
-		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
+		if seq, err = p.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
-		if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
+		if exists, failed := p.hasStreamFor(ctx, q, o); failed != nil || !exists {
 			return failed
 		}
 		return err // the stream has no leader
@@ -248,12 +248,12 @@ func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq
 	return seq, ToError(err)
 }
 
-func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
+func (p *Publisher) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
 	if !o.Delayed {
-		_, hibernated, err := s.FindStream(ctx, q.Ref.Queue, nil)
+		_, hibernated, err := p.project.FindStream(ctx, q.Ref.Queue, nil)
 		return hibernated == nil, err
 	}
-	_, err := s.Account.Info(ctx, schema.DelayStream, nil)
+	_, err := p.project.Account.Info(ctx, schema.DelayStream, nil)
 	if jsclient.NoStream(err) {
 		return false, nil
 	}

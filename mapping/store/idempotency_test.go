@@ -36,7 +36,7 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 		return present(stream)
 	}
 	compare := func(o *Outgoing) error { // retries as a send does, because a new stream may not respond yet
-		return jsclient.RetryDuringElection(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
+		return jsclient.RetryDuringElection(t.Context(), func(ctx context.Context) error { return s.Publisher.compareMoved(ctx, o) })
 	}
 	if err := compare(o); err != nil {
 		t.Errorf("the same request: %v", err)
@@ -61,7 +61,7 @@ func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
 		s.Account.Present = present
 		return "deleted"
 	}
-	if err := s.compareMoved(t.Context(), o); !jsclient.IsTransient(err) {
+	if err := s.Publisher.compareMoved(t.Context(), o); !jsclient.IsTransient(err) {
 		t.Errorf("%v; want an error that may pass", err)
 	}
 }

@@ -43,7 +43,7 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	}
 	// Some tests make a single attempt, so wait until the new stream responds.
 	if err := jsclient.RetryDuringElection(t.Context(), func(ctx context.Context) error {
-		_, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(id, nil), "probe")
+		_, err := s.Publisher.lookupDeduplicationID(ctx, schema.MessageSubject(id, nil), "probe")
 		return err
 	}); err != nil {
 		t.Fatal(err)

@@ -31,6 +31,7 @@ type Project struct {
 	Memory     *tenancy.MemoryAccount
 
 	JS          jetstream.JetStream
+	Publisher   *Publisher
 	Records     *records
 	Quota       *quota.Project
 	DeadStore   *lazyStream
@@ -77,6 +78,7 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, schema.DeadConfig), newLazyStream(s, schema.DelayConfig), newLazyStream(s, schema.GroupsConfig)
 	s.longDeadStore = &lazyStream{create: s.lengthenDeadStore}
 	s.Base, s.Stop = context.WithCancelCause(base)
+	s.Publisher = &Publisher{s}
 	s.watch = newRecordWatch(s)
 	return s
 }

@@ -93,12 +93,12 @@ func (s *Project) PublishRestore(ctx context.Context, name string, id domain.Que
 }
 
 // matchRestored gives o the deduplication ID of the restored message that it repeats, if there is one.
-func (s *Project) matchRestored(ctx context.Context, q *Queue, o *Outgoing) error {
+func (p *Publisher) matchRestored(ctx context.Context, q *Queue, o *Outgoing) error {
 	id := o.Message.Header.Get(jetstream.MsgIDHeader)
 	if id == "" || o.fingerprint == "" && !strings.HasPrefix(id, schema.OncePrefix) {
 		return nil
 	}
-	present, err := s.presentID(ctx, q, o, id)
+	present, err := p.presentID(ctx, q, o, id)
 	if present != id {
 		o.Message.Header.Set(jetstream.MsgIDHeader, present)
 		o.Message.Header.Set(schema.HeaderID, string(o.ID)) // in case the alias expires before the publish
@@ -108,23 +108,23 @@ func (s *Project) matchRestored(ctx context.Context, q *Queue, o *Outgoing) erro
 
 // presentID returns the alias of o's deduplication ID while a restored message holds that ID, and otherwise id; see
 // schema.AliasClientID. A deleted message holds none, because storing a retry twice is better than discarding a new message.
-func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id string) (string, error) {
-	err := s.refreshSettings(ctx, q)
+func (p *Publisher) presentID(ctx context.Context, q *Queue, o *Outgoing, id string) (string, error) {
+	err := p.project.refreshSettings(ctx, q)
 	if err != nil || o.Delayed || !q.Restored.Load().MayHaveAliases() {
 		return id, err
 	}
 	alias := schema.IDAlias(id)
 	err = jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
-		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(alias))
+		at, err := p.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(alias))
 		if errors.Is(err, nats.ErrNoResponders) {
-			if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
+			if exists, failed := p.hasStreamFor(ctx, q, o); failed != nil || !exists {
 				return failed
 			}
 		}
 		if err != nil || at == 0 {
 			return err
 		}
-		m, err := s.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), at)
+		m, err := p.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), at)
 		if jsclient.Code(err) == jsclient.CodeNoMessage {
 			return nil
 		}

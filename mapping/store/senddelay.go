@@ -31,20 +31,20 @@ func OtherDelay(delay time.Duration) time.Duration {
 
 // SendDelay returns the delay for the messages of a request that name none. If the first message is one of them, publishing may
 // return ErrOtherStream, and the caller must then try OtherDelay. Unless it fails, the caller must call done after publishing.
-func (s *Project) SendDelay(ctx context.Context, q *Queue, req domain.Send) (delay time.Duration, done func(), err error) {
+func (p *Publisher) SendDelay(ctx context.Context, q *Queue, req domain.Send) (delay time.Duration, done func(), err error) {
 	first := slices.IndexFunc(req.Messages, TakesQueueDelay)
 	if q.Mode == domain.FIFO || first < 0 {
 		return 0, func() {}, nil
 	}
-	if err := s.refreshSettings(ctx, q); err != nil {
+	if err := p.project.refreshSettings(ctx, q); err != nil {
 		return 0, nil, err
 	}
 	if req.Key == "" {
 		return time.Duration(q.sendDelay.Load()), func() {}, nil
 	}
-	delay, done = s.beginKeyedSend(ctx, q)
+	delay, done = p.beginKeyedSend(ctx, q)
 	if first > 0 {
-		delay, err = s.earlierDelay(ctx, q, req, delay)
+		delay, err = p.earlierDelay(ctx, q, req, delay)
 	}
 	if err != nil {
 		done()
@@ -54,13 +54,13 @@ func (s *Project) SendDelay(ctx context.Context, q *Queue, req domain.Send) (del
 }
 
 // earlierDelay returns delay, or OtherDelay if an earlier attempt of the request has used that.
-func (s *Project) earlierDelay(ctx context.Context, q *Queue, req domain.Send, delay time.Duration) (time.Duration, error) {
-	claim, err := s.findKeyed(ctx, q, req.Key, 0, req.Messages[0].Delay)
+func (p *Publisher) earlierDelay(ctx context.Context, q *Queue, req domain.Send, delay time.Duration) (time.Duration, error) {
+	claim, err := p.findKeyed(ctx, q, req.Key, 0, req.Messages[0].Delay)
 	if err != nil || claim == 0 {
 		return delay, err
 	}
 	if canShareID(req) { // without a delay, the last message has the only deduplication ID
-		switch m, err := s.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), claim); {
+		switch m, err := p.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), claim); {
 		case jsclient.Code(err) == jsclient.CodeNoMessage: // publishing reports it
 			return delay, nil
 		case err != nil:
@@ -78,7 +78,7 @@ func (s *Project) earlierDelay(ctx context.Context, q *Queue, req domain.Send, d
 			continue
 		}
 		lookups.Go(func() error {
-			at, err := s.findKeyed(ctx, q, req.Key, i, OtherDelay(delay))
+			at, err := p.findKeyed(ctx, q, req.Key, i, OtherDelay(delay))
 			found.CompareAndSwap(false, at > 0)
 			return err
 		})
@@ -90,11 +90,11 @@ func (s *Project) earlierDelay(ctx context.Context, q *Queue, req domain.Send, d
 }
 
 // FindInOtherStream returns ErrOtherStream if the first message of a key is stored with OtherDelay. It stores nothing.
-func (s *Project) FindInOtherStream(ctx context.Context, q *Queue, key string, delay time.Duration) error {
-	if delay == 0 && !s.Delays.Load() {
+func (p *Publisher) FindInOtherStream(ctx context.Context, q *Queue, key string, delay time.Duration) error {
+	if delay == 0 && !p.project.Delays.Load() {
 		return nil
 	}
-	at, err := s.findKeyed(ctx, q, key, 0, OtherDelay(delay))
+	at, err := p.findKeyed(ctx, q, key, 0, OtherDelay(delay))
 	if at > 0 {
 		return ErrOtherStream
 	}
@@ -102,6 +102,6 @@ func (s *Project) FindInOtherStream(ctx context.Context, q *Queue, key string, d
 }
 
 // findKeyed is FindDuplicate for the message at an index of a request with an Idempotency-Key.
-func (s *Project) findKeyed(ctx context.Context, q *Queue, key string, index int, delay time.Duration) (uint64, error) {
-	return s.FindDuplicate(ctx, q, newIdempotent(q, domain.Message{Delay: delay}, MessageID(q.Ref, key, index), ""))
+func (p *Publisher) findKeyed(ctx context.Context, q *Queue, key string, index int, delay time.Duration) (uint64, error) {
+	return p.FindDuplicate(ctx, q, newIdempotent(q, domain.Message{Delay: delay}, MessageID(q.Ref, key, index), ""))
 }

@@ -51,7 +51,7 @@ func TestSendsUseTheLastKnownSettingsWhileRecordsAreUnreadable(t *testing.T) {
 	for range 40 {
 		q.Invalidate()
 		p, err := s.Policy(t.Context(), q)
-		delay, _, failed := s.SendDelay(t.Context(), q, req)
+		delay, _, failed := s.Publisher.SendDelay(t.Context(), q, req)
 		if p == nil || err != nil || delay != 5*time.Second || failed != nil {
 			t.Fatalf("policy %v, %v; delay %s, %v", p, err, delay, failed)
 		}
@@ -59,13 +59,13 @@ func TestSendsUseTheLastKnownSettingsWhileRecordsAreUnreadable(t *testing.T) {
 	if waited := time.Since(begin); waited > 20*rereadWait {
 		t.Errorf("the requests waited %s", waited)
 	}
-	if err := s.Publish(t.Context(), q, NewBatch(q, req, RequestOf(req))); err != nil {
+	if _, err := s.Publisher.Publish(t.Context(), q, NewBatch(q, req, RequestOf(req))); err != nil {
 		t.Error(err)
 	}
 	s.Records.reading.Release(held)
 	testkit.Eventually(t, func() (string, bool) {
 		p, err := s.Policy(t.Context(), q)
-		delay, _, _ := s.SendDelay(t.Context(), q, req)
+		delay, _, _ := s.Publisher.SendDelay(t.Context(), q, req)
 		return "the new settings", p == nil && err == nil && delay == 7*time.Second
 	})
 }

@@ -47,18 +47,17 @@ func shareID(out []*Outgoing) {
 	out[last].Message.Header[jetstream.MsgIDHeader] = []string{string(out[0].ID)}
 }
 
-// storeShared stores the messages as one atomic batch with a single deduplication ID.
-func (s *Project) storeShared(ctx context.Context, q *Queue, b Batch) error {
-	out := b.Messages
-	if len(out) <= domain.MaxBatch && q.combiner.store(ctx, s, out) {
+// storeShared implements sharedID, and with a bulkID the strategy bulk.
+func (p *Publisher) storeShared(ctx context.Context, q *Queue, out []*flight, bulkID *bulkID) error {
+	if len(out) <= domain.MaxBatch && q.combiner.store(ctx, p, out) {
 		return nil
 	}
-	batch := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) domain.MessageID { return out[i].keyedID }}
-	if b.bulk != nil {
-		batch.id, batch.keyedID = &b.bulk.id, func(i int) domain.MessageID { return MessageID(q.Ref, b.bulk.key, i) }
+	batch := &sharedBatch{atomicBatch: atomicBatch{publisher: p, out: out}, q: q, keyedID: func(i int) domain.MessageID { return out[i].keyedID }}
+	if bulkID != nil {
+		batch.id, batch.keyedID = &bulkID.id, func(i int) domain.MessageID { return MessageID(q.Ref, bulkID.key, i) }
 	}
 	defer batch.release()
-	return s.retrySend(ctx, q, batch.attempt)
+	return p.retrySend(ctx, q, batch.attempt)
 }
 
 // sharedBatch is an atomic batch with one deduplication ID. Its messages must never be published individually.
@@ -74,7 +73,7 @@ func (b *sharedBatch) idempotent() bool { return b.out[0].fingerprint != "" }
 // attempt tries once to store the batch. It returns nil once the messages are stored or permanently rejected.
 func (b *sharedBatch) attempt(ctx context.Context) error {
 	if b.call == nil && b.idempotent() {
-		if err := b.s.checkOtherStream(ctx, b.q, b.out[0]); err != nil {
+		if err := b.publisher.checkOtherStream(ctx, b.q, b.out[0]); err != nil {
 			return err
 		}
 	}
@@ -92,7 +91,7 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 		return err
 	case err != nil:
 		for _, o := range b.out {
-			o.Err = ToError(err)
+			o.result.Err = ToError(err)
 		}
 		return nil
 	case ack.Duplicate && b.idempotent():
@@ -101,7 +100,7 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 		}
 	}
 	for _, o := range b.out {
-		o.Stored, o.storedBy = true, ack.Sequence
+		o.result.Stored, o.result.upTo = true, ack.Sequence
 	}
 	return nil
 }
@@ -110,15 +109,15 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 // batch ID or from the key. It returns KeyReused if the requests differ.
 func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	last := b.out[len(b.out)-1]
-	if err := b.s.compareStored(ctx, last, schema.StreamName(b.q.Ref.Queue), seq); err != nil {
+	if err := b.publisher.compareStored(ctx, last, schema.StreamName(b.q.Ref.Queue), seq); err != nil {
 		return err
 	}
-	id, fromBatch := schema.BatchIDOf(last.ID)
+	id, fromBatch := schema.BatchIDOf(last.result.ID)
 	for i, o := range b.out {
 		if fromBatch {
-			o.ID = id.MessageID(i)
+			o.result.ID = id.MessageID(i)
 		} else {
-			o.ID = b.keyedID(i)
+			o.result.ID = b.keyedID(i)
 		}
 	}
 	return nil
@@ -132,11 +131,11 @@ type bulkID struct {
 
 // newBulk is NewBatch for more than domain.MaxBatch messages that canShareID. The deduplication ID is the same as with shareID.
 func newBulk(q *Queue, req domain.Send, fingerprint string) Batch {
-	b := Batch{Messages: make([]*Outgoing, len(req.Messages)), shared: true, bulk: &bulkID{schema.NewBatchID(time.Now()), req.Key}}
+	b := Batch{Messages: make([]*Outgoing, len(req.Messages)), Strategy: bulk, bulkID: &bulkID{schema.NewBatchID(time.Now()), req.Key}}
 	untagged := schema.MessageSubject(q.Ref.Queue, nil)
 	last := len(req.Messages) - 1
 	for i, m := range req.Messages {
-		o := &Outgoing{ID: b.bulk.id.MessageID(i), fingerprint: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
+		o := &Outgoing{ID: b.bulkID.id.MessageID(i), fingerprint: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
 		if len(m.MessageTags) > 0 {
 			o.Message.Subject = schema.MessageSubject(q.Ref.Queue, m.MessageTags)
 		}

@@ -32,13 +32,12 @@ func namedRequest(q *Queue, name, fingerprint string, n int) []*Outgoing {
 // storeNamed retries like a client until the request is stored.
 func storeNamed(t *testing.T, s *Project, q *Queue, name, fingerprint string, n int) {
 	t.Helper()
-	var out []*Outgoing
+	var results Results
 	err := error(&errcode.Error{Code: errcode.Unavailable})
 	for ctx := testkit.Context(t); Has(err, errcode.Unavailable) && ctx.Err() == nil; {
-		out = namedRequest(q, name, fingerprint, n)
-		err = s.Publish(ctx, q, Batch{Messages: out, shared: true})
+		results, err = s.Publisher.Publish(ctx, q, Batch{Messages: namedRequest(q, name, fingerprint, n), Strategy: sharedID})
 	}
-	for i, o := range out {
+	for i, o := range results {
 		if err != nil || !o.Stored || o.ID != MessageID(q.Ref, name, i) {
 			t.Errorf("%s.%d has the ID %s: %v, %v", name, i, o.ID, err, o.Err)
 			return
@@ -48,8 +47,8 @@ func storeNamed(t *testing.T, s *Project, q *Queue, name, fingerprint string, n 
 
 func wantMessageCount(t *testing.T, s *Project, q *Queue, want int) {
 	t.Helper()
-	marker := namedRequest(q, "marker", "", 1)
-	if err := s.Publish(t.Context(), q, Batch{Messages: marker, Order: SkipRejected}); err != nil || marker[0].Sequence != uint64(want+1) {
+	marker, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "marker", "", 1), Strategy: SkipRejected})
+	if err != nil || marker[0].Sequence != uint64(want+1) {
 		t.Errorf("the next sequence is %d, want %d: %v", marker[0].Sequence, want+1, errors.Join(err, marker[0].Err))
 	}
 }
@@ -72,15 +71,15 @@ func TestSharedIDDetectsAReusedKey(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	storeNamed(t, s, q, "bulk", "first", 20)
-	if err := s.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "small", "first", 3)}); err != nil {
+	if _, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "small", "first", 3), Strategy: keyed}); err != nil {
 		t.Fatal(err)
 	}
-	for name, err := range map[string]error{
-		"longer after bulk": s.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "bulk", "other", 30), shared: true}),
-		"small after bulk":  s.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "bulk", "other", 3)}),
-		"bulk after small":  s.Publish(t.Context(), q, Batch{Messages: namedRequest(q, "small", "other", 20), shared: true}),
+	for name, b := range map[string]Batch{
+		"longer after bulk": {Messages: namedRequest(q, "bulk", "other", 30), Strategy: sharedID},
+		"small after bulk":  {Messages: namedRequest(q, "bulk", "other", 3), Strategy: keyed},
+		"bulk after small":  {Messages: namedRequest(q, "small", "other", 20), Strategy: sharedID},
 	} {
-		if !Has(err, errcode.KeyReused) {
+		if _, err := s.Publisher.Publish(t.Context(), q, b); !Has(err, errcode.KeyReused) {
 			t.Errorf("%s: %v, want KeyReused", name, err)
 		}
 	}
@@ -142,11 +141,11 @@ func TestSharedIDAvoidsRepublishingAfterALostResponse(t *testing.T) {
 	storeNamed(t, s, q, "a", "", domain.MaxBulkSend)
 	out := namedRequest(q, "a", "", domain.MaxBulkSend)
 	shareID(out)
-	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, call: s.Account.Calls.Expect()}, q: q}
+	b := &sharedBatch{atomicBatch: atomicBatch{publisher: s.Publisher, out: newFlights(out), call: s.Account.Calls.Expect()}, q: q}
 	defer b.release()
 	before := s.Account.Conn.Stats().OutMsgs
-	if err := s.retrySend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != domain.MaxBulkSend {
-		t.Fatalf("stored up to %d: %v", LastSequence(out), err)
+	if err := s.Publisher.retrySend(t.Context(), q, b.attempt); err != nil || resultsOf(b.out).LastSequence() != domain.MaxBulkSend {
+		t.Fatalf("stored up to %d: %v", resultsOf(b.out).LastSequence(), err)
 	}
 	if n := s.Account.Conn.Stats().OutMsgs - before; n >= domain.MaxBulkSend {
 		t.Errorf("the retry published %d messages", n)

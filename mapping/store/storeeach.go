@@ -13,53 +13,51 @@ import (
 // firstRepeatWindow is how many unconfirmed messages a retry publishes again before it waits for their responses.
 const firstRepeatWindow = 16
 
-// StoreEach individually publishes the messages that are neither stored nor rejected, in order, and records their results. The caller
-// must eventually call Cancel(out), to stop listening for late responses.
+// storeEach individually publishes the messages that are neither stored nor rejected, in order, and records their results. The caller
+// must eventually call stopListening(out), to stop listening for late responses.
 //
 // The first attempt publishes all messages at once. A missing response more often means a slow leader than a lost message, and
 // repeating everything would make that leader slower still. A retry therefore repeats a small window, and doubles it only after
 // the whole window is confirmed. It skips the messages whose responses have arrived meanwhile.
-func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
-	pending := slices.DeleteFunc(slices.Clone(out), (*Outgoing).isResolved)
+func (p *Publisher) storeEach(ctx context.Context, out []*flight) {
+	pending := slices.DeleteFunc(slices.Clone(out), (*flight).isResolved)
 	window := len(pending)
-	if slices.ContainsFunc(pending, func(o *Outgoing) bool { return o.call != nil }) {
+	if slices.ContainsFunc(pending, func(o *flight) bool { return o.call != nil }) {
 		window = firstRepeatWindow
 	}
 	for ; len(pending) > 0; window *= 2 {
 		some := pending[:min(window, len(pending))]
 		pending = pending[len(some):]
-		s.storeWindow(ctx, some)
-		if err := Unknown(some); err != nil {
+		p.storeWindow(ctx, some)
+		if err := unresolved(some); err != nil {
 			for _, o := range pending {
-				o.Last = err
+				o.last = err
 			}
 			return
 		}
 	}
 }
 
-func (o *Outgoing) isResolved() bool { return o.Stored || o.Err != nil }
-
 // storeWindow publishes unresolved messages, and waits for their responses.
-func (s *Project) storeWindow(ctx context.Context, out []*Outgoing) {
+func (p *Publisher) storeWindow(ctx context.Context, out []*flight) {
 	for _, o := range out {
-		o.Last = s.put(o)
+		o.last = p.put(o)
 	}
 	for _, o := range out {
-		if o.Last == nil && !o.ack.Duplicate {
-			s.awaitStored(ctx, o)
+		if o.last == nil && !o.ack.Duplicate {
+			p.awaitStored(ctx, o)
 		}
 	}
-	s.compareDuplicates(ctx, out)
+	p.compareDuplicates(ctx, out)
 }
 
 // put publishes a message, unless JetStream has responded to an earlier attempt.
-func (s *Project) put(o *Outgoing) error {
+func (p *Publisher) put(o *flight) error {
 	switch {
 	case o.ack.Duplicate: // only its comparison is missing
 		return nil
 	case o.call == nil:
-		o.call = s.Account.Calls.Expect()
+		o.call = p.project.Account.Calls.Expect()
 		o.call.Immediate = o.isProbe || o.likelyDuplicate
 	case o.call.HasReply():
 		return nil
@@ -68,20 +66,16 @@ func (s *Project) put(o *Outgoing) error {
 }
 
 // awaitStored waits for the response to a message. A duplicate with an Idempotency-Key stays unresolved until compareDuplicates.
-func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
+func (p *Publisher) awaitStored(ctx context.Context, o *flight) {
 	var ack jsclient.Ack
 	err := o.call.Committed(ctx, &ack)
 	if err == nil && o.fingerprint != "" {
 		o.ack = ack
 	}
-	switch {
-	case o.ack.Duplicate:
+	if o.ack.Duplicate {
 		return
-	case o.needsSequence:
-		o.Sequence = ack.Sequence
-	default:
-		o.storedBy = ack.Sequence
 	}
+	o.result.upTo = ack.Sequence
 	if !o.isProbe && isOutdated(err, o) {
 		err = jsclient.MarkTransient(err)
 	}
@@ -89,15 +83,15 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 }
 
 // recordResult marks the message as stored, as rejected, or as unconfirmed if a retry may change the error.
-func (o *Outgoing) recordResult(ctx context.Context, err error) {
+func (o *flight) recordResult(ctx context.Context, err error) {
 	probeRejected := o.isProbe && jsclient.Code(err) == jsclient.CodeOtherStream
 	switch {
 	case err == nil, probeRejected:
-		o.Stored = true
+		o.result.Stored = true
 	case mayBeStored(ctx, err):
-		o.Last = err
+		o.last = err
 	default:
-		o.Err = ToError(err)
+		o.result.Err = ToError(err)
 	}
 }
 
@@ -105,14 +99,4 @@ func (o *Outgoing) recordResult(ctx context.Context, err error) {
 func mayBeStored(ctx context.Context, err error) bool {
 	interrupted := ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 	return interrupted || jsclient.IsTransient(err) || errors.Is(err, nats.ErrConnectionClosed)
-}
-
-// Cancel stops listening for late responses to the messages.
-func Cancel(out []*Outgoing) {
-	for _, o := range out {
-		if o.call != nil {
-			o.call.Cancel()
-			o.call = nil
-		}
-	}
 }

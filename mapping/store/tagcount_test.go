@@ -21,7 +21,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 			m := nats.NewMsg(schema.MessageSubject(q.Ref.Queue, []string{[]string{"red", "blue"}[last%2]}))
 			m.Data = bytes.Repeat([]byte("x"), 1000)
 			m.Header.Set(nats.MsgIdHdr, string(domain.NewQueueID()))
-			if err := s.Publish(t.Context(), q, Batch{Messages: []*Outgoing{{Message: m}}}); err != nil {
+			if _, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: []*Outgoing{{Message: m}}}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -21,17 +21,17 @@ func TestUnconfirmedSendIsNotReportedAsFailed(t *testing.T) {
 	for _, cause := range []error{context.Canceled, errcode.Errorf(errcode.Unavailable, "the node is stopping")} {
 		ended, end := context.WithCancelCause(t.Context())
 		end(cause)
-		for name, store := range map[string]func([]*Outgoing){
-			"each by itself": func(out []*Outgoing) { s.StoreEach(ended, out) },
-			"together":       func(out []*Outgoing) { (&atomicBatch{s: s, out: out}).store(ended) },
+		for name, store := range map[string]func([]*flight){
+			"each by itself": func(out []*flight) { s.Publisher.storeEach(ended, out) },
+			"together":       func(out []*flight) { (&atomicBatch{publisher: s.Publisher, out: out}).store(ended) },
 		} {
-			out := once(q, "ab")
+			out := newFlights(once(q, "ab"))
 			for _, o := range out {
 				o.Message.Subject = unanswered
 			}
 			store(out)
-			if out[0].Err != nil || out[1].Err != nil || !Has(ToError(Unknown(out)), errcode.Unavailable) {
-				t.Errorf("%s, ended by %q: they have failed with %v and %v, and the request with %v", name, cause, out[0].Err, out[1].Err, Unknown(out))
+			if out[0].result.Err != nil || out[1].result.Err != nil || !Has(ToError(unresolved(out)), errcode.Unavailable) {
+				t.Errorf("%s, ended by %q: they have failed with %v and %v, and the request with %v", name, cause, out[0].result.Err, out[1].result.Err, unresolved(out))
 			}
 		}
 	}

@@ -27,15 +27,16 @@ func TestStoreInOrderReturnsSequences(t *testing.T) {
 		want    []uint64
 	}{{"a", []uint64{1}}, {"bcd", []uint64{2, 3, 4}}, {"bcd", []uint64{2, 3, 4}}, {"ecf", []uint64{5, 3, 6}}, {"ggh", []uint64{7, 7, 8}}, {"ij", []uint64{9, 10}}} {
 		out := once(q, batch.letters)
-		if err := s.Publish(t.Context(), q, Batch{Messages: out, Order: SkipRejected}); err != nil {
+		results, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: out, Strategy: SkipRejected})
+		if err != nil {
 			t.Fatal(err)
 		}
 		var places []uint64
-		for _, o := range out {
+		for i, o := range results {
 			places = append(places, o.Sequence)
 			m, err := s.Account.Get(t.Context(), schema.StreamName(q.Ref.Queue), o.Sequence)
-			if err != nil || o.Err != nil || string(m.Payload) != string(o.Message.Data) || schema.IDOf(m) != o.ID {
-				t.Errorf("%s with the id %s is stored as %+v: %v, %v", o.Message.Data, o.ID, m, o.Err, err)
+			if err != nil || o.Err != nil || string(m.Payload) != string(out[i].Message.Data) || schema.IDOf(m) != o.ID {
+				t.Errorf("%s with the id %s is stored as %+v: %v, %v", out[i].Message.Data, o.ID, m, o.Err, err)
 			}
 		}
 		if !slices.Equal(places, batch.want) {
@@ -53,11 +54,12 @@ func TestNoMessageOfAStrictSendOvertakesARejectedOne(t *testing.T) {
 	}
 	b := NewBatch(q, req, "")
 	b.Messages[1].Message.Data = make([]byte, domain.MaxBulkBytes+100<<10)
-	if err := s.Publish(t.Context(), q, b); err != nil {
+	results, err := s.Publisher.Publish(t.Context(), q, b)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Messages[1].Err; err == nil || Has(err, errcode.Unavailable) || b.Messages[2].Err == nil || !slices.Equal(bodies(t, s, q), []string{"a"}) {
-		t.Errorf("the outcomes are %v and %v; stored are %.10q", err, b.Messages[2].Err, bodies(t, s, q))
+	if err := results[1].Err; err == nil || Has(err, errcode.Unavailable) || results[2].Err == nil || !slices.Equal(bodies(t, s, q), []string{"a"}) {
+		t.Errorf("the outcomes are %v and %v; stored are %.10q", err, results[2].Err, bodies(t, s, q))
 	}
 }
 
@@ -66,11 +68,12 @@ func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	out := once(q, "abc")
 	out[1].Message.Subject = schema.MessageSubject(domain.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
-	if err := s.Publish(t.Context(), q, Batch{Messages: out, Order: SkipRejected}); err != nil {
+	results, err := s.Publisher.Publish(t.Context(), q, Batch{Messages: out, Strategy: SkipRejected})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if out[0].Err != nil || !Has(out[1].Err, errcode.Unavailable) || !Has(out[2].Err, errcode.Unavailable) {
-		t.Errorf("the outcomes are %v, %v, %v", out[0].Err, out[1].Err, out[2].Err)
+	if results[0].Err != nil || !Has(results[1].Err, errcode.Unavailable) || !Has(results[2].Err, errcode.Unavailable) {
+		t.Errorf("the outcomes are %v, %v, %v", results[0].Err, results[1].Err, results[2].Err)
 	}
 	if got := bodies(t, s, q); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("stored are %v", got)
@@ -84,7 +87,7 @@ func BenchmarkStoreInOrder(b *testing.B) {
 		for i := range out {
 			out[i] = NewOutgoing(q, domain.Message{Payload: []byte("m"), Once: fmt.Sprint(n, i)}, "")
 		}
-		if err := s.storeInOrder(b.Context(), q, out); err != nil {
+		if err := s.Publisher.storeInOrder(b.Context(), q, newFlights(out), SkipRejected); err != nil {
 			b.Fatal(err)
 		}
 	}
