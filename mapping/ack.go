@@ -31,7 +31,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(acks) == 0 {
-			return s.store.CheckExists(ctx, ref.Queue)
+			return s.store.Streams.CheckExists(ctx, ref.Queue)
 		}
 		rest := b.openHandles(ref, kind, acks, time.Now())
 		if err := firstRejection(rest); err != nil {
@@ -68,7 +68,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind 
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, rejected, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(acks) == 0 {
-			return s.store.CheckExists(ctx, ref.Queue)
+			return s.store.Streams.CheckExists(ctx, ref.Queue)
 		}
 		all := b.openHandles(ref, kind, acks, time.Now())
 		for _, kind := range []domain.Kind{kind, domain.Redriven} {
@@ -220,7 +220,7 @@ func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Ki
 	handles := make([]domain.Handle, len(wanted))
 	err := b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(wanted) == 0 {
-			return s.store.CheckExists(ctx, ref.Queue)
+			return s.store.Streams.CheckExists(ctx, ref.Queue)
 		}
 		now := time.Now()
 		all, err := b.prepareExtensions(ref, kind, wanted, now)

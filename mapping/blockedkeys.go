@@ -23,7 +23,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out doma
 		if err != nil {
 			return err
 		}
-		info, err := s.store.PresentInfo(ctx, ref.Queue)
+		info, err := s.store.Streams.PresentInfo(ctx, ref.Queue)
 		if err != nil {
 			return err
 		}

@@ -149,7 +149,7 @@ func TestDeadLettersAreKeptAsLongAsTheirQueueKeepsMessages(t *testing.T) {
 		}},
 		"stored by 0.7.0": {keepFor: week, want: domain.MaxRetention, then: func(t *testing.T, f fixture) {
 			s, _ := f.opened(t)
-			noError(t, s.store.UpdateStream(t.Context(), schema.DeadConfig()))
+			noError(t, s.store.Streams.UpdateStream(t.Context(), schema.DeadConfig()))
 			noError(t, f.b.Migrate(t.Context(), f.p.ID))
 		}},
 	} {

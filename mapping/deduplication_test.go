@@ -34,7 +34,7 @@ func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 		full := map[domain.Mode]time.Duration{domain.Normal: 2 * time.Minute, domain.FIFO: 5 * time.Minute}[mode]
 		for _, retention := range []time.Duration{time.Hour, time.Minute, time.Hour} {
 			setRetention(t, f.b, f.queue, retention)
-			info, err := s.store.StreamInfo(t.Context(), f.queue.Queue, nil)
+			info, err := s.store.Streams.StreamInfo(t.Context(), f.queue.Queue, nil)
 			if want := min(full, retention); err != nil || info.Config.Duplicates != want {
 				t.Errorf("retention %v: the window is %v, want %v: %v", retention, info.Config.Duplicates, want, err)
 			}
@@ -55,7 +55,7 @@ func awaitMessages(t testing.TB, b *Broker, queue domain.QueueRef, want int64) {
 func setDeduplicationWindow(t testing.TB, f fixture, window time.Duration) {
 	t.Helper()
 	s, _ := f.opened(t)
-	info, err := s.store.StreamInfo(t.Context(), f.queue.Queue, nil)
+	info, err := s.store.Streams.StreamInfo(t.Context(), f.queue.Queue, nil)
 	if err == nil {
 		info.Config.Duplicates = window
 		_, err = s.store.JS.UpdateStream(testkit.Context(t), info.Config)
@@ -127,7 +127,7 @@ func TestConsumedMessagesArePurgedAfterTheWindowWithoutRequests(t *testing.T) {
 	f.b = newBroker(t, f.p, 1, 1)
 	s, _ := f.opened(t)
 	enginetest.Wait(t, func() string {
-		if info, err := s.store.StreamInfo(t.Context(), f.queue.Queue, nil); err != nil || info.State.Msgs != 1 {
+		if info, err := s.store.Streams.StreamInfo(t.Context(), f.queue.Queue, nil); err != nil || info.State.Msgs != 1 {
 			return fmt.Sprintf("the stream has %d messages: %v", info.State.Msgs, err)
 		}
 		return ""

@@ -27,7 +27,7 @@ func (b *Broker) DeleteEmptyQueue(ctx context.Context, ref domain.QueueRef) erro
 			err = s.hibernateNow(ctx, ref)
 		}
 		if err == nil {
-			err = s.store.EndHibernated(ctx, ref.Queue, func() error {
+			err = s.store.Streams.EndHibernated(ctx, ref.Queue, func() error {
 				n, err := b.CountLoss(ctx, domain.GroupRef{QueueRef: ref}, ref.Project)
 				if n > 0 {
 					return errQueueInUse
@@ -44,7 +44,7 @@ func (b *Broker) DeleteEmptyQueue(ctx context.Context, ref domain.QueueRef) erro
 
 // hibernateNow hibernates an empty queue at once. It purges the messages kept only for deduplication, so that a retry can succeed.
 func (s *session) hibernateNow(ctx context.Context, ref domain.QueueRef) error {
-	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
+	info, hibernated, err := s.store.Streams.FindStream(ctx, ref.Queue, nil)
 	switch {
 	case hibernated != nil || err != nil:
 		return err

@@ -21,7 +21,7 @@ func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...domain.Grou
 		want["r_"+schema.GroupToken(g.Group)] = floor
 	}
 	enginetest.Wait(t, func() string {
-		stream, err := s.store.JS.Stream(t.Context(), s.store.PresentStream(f.queue.Queue))
+		stream, err := s.store.JS.Stream(t.Context(), s.store.Streams.PresentStream(f.queue.Queue))
 		if err != nil {
 			return err.Error()
 		}

@@ -47,7 +47,7 @@ func (b *Broker) Hibernate(ctx context.Context, ref domain.QueueRef, unused time
 		return false, nil
 	}
 	return inSession(ctx, b.session, ref.Project, func(s *session) (bool, error) {
-		info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
+		info, hibernated, err := s.store.Streams.FindStream(ctx, ref.Queue, nil)
 		if hibernated != nil || jsclient.NoStream(err) {
 			return hibernated != nil, nil
 		}
@@ -86,7 +86,7 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 		return err
 	}
 	if r.Stream.Hibernated() { // already hibernating, but its last stream was not deleted
-		return s.store.RemoveStreams(ctx, ref.Queue, r.Stream.Number)
+		return s.store.Streams.RemoveStreams(ctx, ref.Queue, r.Stream.Number)
 	}
 	attempt := rand.Text()
 	r, err = s.store.Change(ctx, q, func(r *schema.Record) error {
@@ -103,7 +103,7 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 		s.abandonHibernation(ctx, q, attempt)
 		return err
 	}
-	return s.store.EndStream(ctx, ref.Queue, config.Name)
+	return s.store.Streams.EndStream(ctx, ref.Queue, config.Name)
 }
 
 // abandonHibernation clears the mark of a failed attempt, for which polls may be waiting. If that fails, they wait a limited time.
@@ -132,10 +132,10 @@ func (s *session) finishHibernation(ctx context.Context, q *store.Queue, r *sche
 	if err != nil {
 		return err
 	}
-	if err := s.store.ClaimName(ctx, name, ref.Queue); err != nil {
+	if err := s.store.Catalog.ClaimName(ctx, name, ref.Queue); err != nil {
 		return err
 	}
-	if err := s.store.ListHibernated(ctx, ref.Queue); err != nil {
+	if err := s.store.Catalog.ListHibernated(ctx, ref.Queue); err != nil {
 		return err
 	}
 	_, err = s.store.Change(ctx, q, func(r *schema.Record) error {

@@ -252,7 +252,7 @@ func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
 	defer system.Close()
 	asked := make(chan struct{}, 1)
 	_, err = system.Subscribe("$JS.API.STREAM.INFO."+schema.StreamName(queue.Queue), func(*nats.Msg) {
-		s.store.LearnStream(queue.Queue, 1)
+		s.store.Streams.LearnStream(queue.Queue, 1)
 		asked <- struct{}{}
 	})
 	if err != nil {
@@ -261,7 +261,7 @@ func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
 	if err := system.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.store.CheckExists(t.Context(), queue.Queue); err != nil {
+	if err := s.store.Streams.CheckExists(t.Context(), queue.Queue); err != nil {
 		t.Error(err)
 	}
 	<-asked
@@ -276,7 +276,7 @@ func TestRetentionUpdateRacesWithResume(t *testing.T) {
 	for i := range 12 {
 		awaitHibernation(t, f.b, f.queue)
 		woken := make(chan error, 1)
-		go func() { woken <- s.store.CheckExists(t.Context(), f.queue.Queue) }() // exits after sending its result
+		go func() { woken <- s.store.Streams.CheckExists(t.Context(), f.queue.Queue) }() // exits after sending its result
 		tick.Sleep(t.Context(), time.Duration(random.Int64N(int64(60*time.Millisecond))))
 		want := time.Duration(i+1) * time.Hour
 		if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Retention: &want}); err != nil {

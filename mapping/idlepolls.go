@@ -108,7 +108,7 @@ func (s *session) makeReady(ctx context.Context, q *store.Queue, until <-chan st
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	endPollAt(ctx, until, stop)
-	done, err := s.store.Use(ctx, q.Ref.Queue)
+	done, err := s.store.Streams.Use(ctx, q.Ref.Queue)
 	if err == nil {
 		done()
 	}
@@ -127,7 +127,7 @@ func (s *session) resumeForDeadLetters(ctx context.Context, q *store.Queue, ref 
 		return false, err
 	}
 	defer q.Invalidate()
-	return true, s.store.CheckExists(ctx, ref.Queue)
+	return true, s.store.Streams.CheckExists(ctx, ref.Queue)
 }
 
 // watchRecords wakes all polls if a notification may have been lost. It runs while any poll waits, and costs one request per check.

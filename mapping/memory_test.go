@@ -83,7 +83,7 @@ func TestIdleSubscriptionsCostLittle(t *testing.T) {
 		m.wantStored(to, slices.Repeat([]string{"a"}, (n+1)*subscriptions)...)
 	}
 	s, _ := m.open(topic)
-	info, err := s.store.StreamInfo(t.Context(), topic.Queue, nil)
+	info, err := s.store.Streams.StreamInfo(t.Context(), topic.Queue, nil)
 	if m.check(err); info.State.Consumers != 0 || m.Held(tenancy.MemoryConsumers) != 0 {
 		t.Errorf("the topic has %d durable consumers, charged as %d bytes", info.State.Consumers, m.Held(tenancy.MemoryConsumers))
 	}

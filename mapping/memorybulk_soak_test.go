@@ -44,7 +44,7 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	var limit int64
 	testkit.Eventually(t, func() (string, bool) {
 		limit = max(limit, m.Held(tenancy.MemoryGroups)+m.Held(tenancy.MemoryReadAhead))
-		info, err := s.store.StreamInfo(t.Context(), queue.Queue, nil)
+		info, err := s.store.Streams.StreamInfo(t.Context(), queue.Queue, nil)
 		return fmt.Sprint("not all are moved: ", err), err == nil && info.State.Msgs >= messages
 	})
 	if m.wantStored(queue, want...); limit == 0 || limit > 600<<10 {

@@ -42,7 +42,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		j.Request.Target = domain.ToOther
 	}
 	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
-		queues, err := s.store.List(ctx)
+		queues, err := s.store.Catalog.List(ctx)
 		if err != nil {
 			return domain.Job{}, store.ToError(err)
 		}
@@ -256,7 +256,7 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []domain.Delivery) (fir
 func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *store.Queue, err error) {
 	id := r.Request.Other
 	if id == "" && d.Meta.DeadFrom != "" {
-		if id, err = r.s.store.FindByName(ctx, d.Meta.DeadFrom); err != nil {
+		if id, err = r.s.store.Catalog.FindByName(ctx, d.Meta.DeadFrom); err != nil {
 			return nil, err
 		}
 	}

@@ -173,7 +173,7 @@ func TestSendMakesNoStreamInfoRequests(t *testing.T) {
 		t.Errorf("%d questions, %v", n, err)
 	}
 	s, _ := f.opened(t)
-	if err := s.store.CheckExists(t.Context(), f.queue.Queue); err != nil {
+	if err := s.store.Streams.CheckExists(t.Context(), f.queue.Queue); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := questions.NextMsg(10 * time.Second); err != nil {

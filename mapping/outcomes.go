@@ -50,7 +50,7 @@ func (s *session) recordOrigin(ctx context.Context, q *store.Queue, wanted domai
 	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
 	// A group can be created while the stream has no leader. Messages missing from its front then get the outcome "unknown".
-	info, err := s.store.PresentInfo(ctx, q.Ref.Queue)
+	info, err := s.store.Streams.PresentInfo(ctx, q.Ref.Queue)
 	if err == nil {
 		info.State, err = s.coordinators.VisibleState(ctx, q, info.State)
 	}

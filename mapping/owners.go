@@ -15,7 +15,7 @@ import (
 // Configurations lists all queues of a project with their groups and tags, without counters.
 func (b *Broker) Configurations(ctx context.Context, id tenancy.ProjectID) ([]domain.Configuration, error) {
 	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Configuration, error) {
-		listed, err := s.store.List(ctx)
+		listed, err := s.store.Catalog.List(ctx)
 		all := make([]domain.Configuration, len(listed))
 		for i, q := range currentSettings(listed) {
 			r := listed[i].Record
@@ -55,7 +55,7 @@ func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef, caller tena
 		}
 	}
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
-		_, state, err := s.store.ReadQueue(ctx, ref.QueueRef)
+		_, state, err := s.store.Catalog.ReadQueue(ctx, ref.QueueRef)
 		if err == nil {
 			state, err = s.coordinators.VisibleState(ctx, q, state)
 		}

@@ -125,7 +125,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 	if p.Source == domain.InDelay {
 		_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last})
 		if err == nil {
-			err = s.store.ForgetDelayedTags(ctx, q)
+			err = s.store.Tags.ForgetDelayedTags(ctx, q)
 		}
 		return n, err
 	}

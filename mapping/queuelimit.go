@@ -163,7 +163,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated 
 		return n, nil
 	}
 	counted := s.queueCount.begin()
-	n, err := s.store.CountQueues(ctx)
+	n, err := s.store.Catalog.CountQueues(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -173,7 +173,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated 
 	if n < limit.limit {
 		return n, nil
 	}
-	listed, err := s.store.List(ctx)
+	listed, err := s.store.Catalog.List(ctx)
 	all := currentSettings(listed)
 	if limit.topics {
 		return domain.CountTopics(all), err

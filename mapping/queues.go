@@ -40,7 +40,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	}
 	// "Queue exists" takes precedence over any other rejection, so that a repeated creation always gets that error.
 	reject := func(err error) (domain.Queue, error) {
-		return domain.Queue{}, cmp.Or(s.store.CheckNameFree(ctx, q.Name), err)
+		return domain.Queue{}, cmp.Or(s.store.Catalog.CheckNameFree(ctx, q.Name), err)
 	}
 	hibernated := b.Host.Capacity.Hibernates()
 	limit := limitFor(q, limits.Limits)
@@ -79,7 +79,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	}
 	config := schema.QueueConfig(created.Ref.Queue, q, created.Created)
 	if hibernated {
-		err = s.store.CreateHibernated(ctx, created, config)
+		err = s.store.Catalog.CreateHibernated(ctx, created, config)
 	} else {
 		err = s.createWithStream(ctx, created.Ref.Queue, q.Name, config)
 	}
@@ -92,18 +92,18 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 
 func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name string, config jetstream.StreamConfig) error {
 	for end := time.Now().Add(nameListingTimeout); ; {
-		if err := s.store.CheckNameFree(ctx, name); err != nil {
+		if err := s.store.Catalog.CheckNameFree(ctx, name); err != nil {
 			return err
 		}
-		if err := s.store.MarkName(ctx, name); err != nil {
+		if err := s.store.Catalog.MarkName(ctx, name); err != nil {
 			return err
 		}
-		err := s.store.Create(ctx, config)
+		err := s.store.Streams.Create(ctx, config)
 		switch {
 		case err == nil:
 			// Another queue with this name may have hibernated meanwhile, and released the subject that reserves the name.
-			if owner, err := s.store.OwnerOfName(ctx, name); err != nil || owner != "" {
-				return errors.Join(cmp.Or(err, store.NameTaken(name)), s.store.EndStream(ctx, id, config.Name))
+			if owner, err := s.store.Catalog.OwnerOfName(ctx, name); err != nil || owner != "" {
+				return errors.Join(cmp.Or(err, store.NameTaken(name)), s.store.Streams.EndStream(ctx, id, config.Name))
 			}
 			return nil
 		case jsclient.Code(err) != jsclient.CodeSubjectsOverlap:
@@ -134,7 +134,7 @@ const nameListingTimeout = 2 * time.Second
 // Queues lists all queues of a project, newest first.
 func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Queue, error) {
 	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Queue, error) {
-		all, err := s.store.List(ctx)
+		all, err := s.store.Catalog.List(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +148,7 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Que
 // SelectQueues returns the first limit queues by name that wanted accepts, without message counts. Its cost depends on its result.
 func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
 	return inSession(ctx, b.session, id, func(s *session) ([]domain.Queue, error) {
-		selected, err := s.store.Select(ctx, limit, wanted)
+		selected, err := s.store.Catalog.Select(ctx, limit, wanted)
 		return currentSettings(selected), err
 	})
 }
@@ -178,7 +178,7 @@ func (b *Broker) Queue(ctx context.Context, ref domain.QueueRef) (domain.Queue, 
 func (s *session) readQueue(ctx context.Context, ref domain.QueueRef) (
 	found domain.Queue, q *store.Queue, r *schema.Record, state jetstream.StreamState, err error,
 ) {
-	if found, state, err = s.store.ReadQueue(ctx, ref); err == nil {
+	if found, state, err = s.store.Catalog.ReadQueue(ctx, ref); err == nil {
 		q, err = s.store.Queue(ctx, ref.Queue)
 	}
 	if err == nil {
@@ -224,7 +224,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	return b.deleteQueue(ctx, ref, func(s *session, q *store.Queue) error {
 		s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
 		b.Node.Freeing.Announce(ref.Project)
-		return s.store.EndStreams(ctx, ref.Queue, func() {
+		return s.store.Streams.EndStreams(ctx, ref.Queue, func() {
 			s.coordinators.EndCoordinator(ctx, q)
 			s.store.Drop(ref.Queue)
 		})
@@ -238,7 +238,7 @@ func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(
 		return err
 	}
 	defer release()
-	found, _, err := s.store.ReadQueue(ctx, ref)
+	found, _, err := s.store.Catalog.ReadQueue(ctx, ref)
 	if store.Unreadable(err) { // only the queue's name is needed, and deleting the queue frees the name anyway
 		found, err = domain.Queue{Ref: ref}, nil
 	}
@@ -259,7 +259,7 @@ func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(
 	// Leftover data is unreachable, because IDs are never reused, so a failed cleanup only wastes space.
 	err = errors.Join(
 		s.store.Records.Purge(ctx, schema.QueueCtlKeys(ref.Queue)...),
-		s.store.ReleaseName(ctx, found.Name, ref.Queue),
+		s.store.Catalog.ReleaseName(ctx, found.Name, ref.Queue),
 		s.store.Account.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(ref.Queue), 0),
 		s.store.Account.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(ref.Queue), 0),
 		s.store.Account.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(ref.Queue), 0),
@@ -321,7 +321,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 	}
 	q.Learn(r)
 	defer b.announceFreeing(ref.Project)() // the queue may keep fewer messages now
-	if err := s.store.ApplyRetention(ctx, q); err != nil {
+	if err := s.store.Streams.ApplyRetention(ctx, q); err != nil {
 		return domain.Queue{}, store.ToError(err)
 	}
 	if c.Keep != nil {

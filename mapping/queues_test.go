@@ -124,7 +124,7 @@ func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	if n := s.queueCount.take(); n != 0 {
 		t.Errorf("a count of %d queues is kept", n)
 	}
-	if err := s.store.Create(t.Context(), schema.QueueConfig(domain.NewQueueID(), unmarked, time.Now())); err != nil {
+	if err := s.store.Streams.Create(t.Context(), schema.QueueConfig(domain.NewQueueID(), unmarked, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	nodeOf(f.b).hibernates = true

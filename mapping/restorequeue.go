@@ -131,7 +131,7 @@ func (r *queueRestore) deactivateGrants(q domain.Queue) {
 
 func (r *queueRestore) run(ctx context.Context) error {
 	s, id := r.s, r.result.ID
-	if err := s.store.CheckNameFree(ctx, r.Name); err != nil {
+	if err := s.store.Catalog.CheckNameFree(ctx, r.Name); err != nil {
 		return err
 	}
 	marker, err := s.store.MarkRestore(ctx, r.Name, id)
@@ -181,7 +181,7 @@ func (r *queueRestore) store(ctx context.Context) error {
 	}
 	if r.State.Msgs == 0 {
 		r.Config.FirstSeq = r.State.LastSeq + 1
-		err = r.s.store.Create(ctx, r.Config)
+		err = r.s.store.Streams.Create(ctx, r.Config)
 	} else {
 		err = r.Load(ctx, r.s.store.Account, r.Config, r.rewrite)
 	}

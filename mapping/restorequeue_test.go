@@ -24,7 +24,7 @@ func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id domai
 		State: jetstream.StreamState{Msgs: 1}, Related: func(func(jsclient.Message, error) bool) {},
 		Load: func(ctx context.Context, _ *jsclient.Account, c jetstream.StreamConfig, _ func(*jsclient.Message)) error {
 			s, _ := f.opened(t)
-			if err := s.store.Create(ctx, c); err != nil {
+			if err := s.store.Streams.Create(ctx, c); err != nil {
 				return err
 			}
 			id, _ := schema.ParseStreamName(c.Name)

@@ -130,7 +130,7 @@ func (s *session) checkNoneConsumed(ctx context.Context, q *store.Queue) error {
 	if q.Trims.Load() && time.Now().Before(s.b.Node.Freeing.Until(s.store.ID)) { // the retained range may lag behind an acknowledgement
 		return store.ErrTagSetsUncertain
 	}
-	info, err := s.store.PresentInfo(ctx, q.Ref.Queue)
+	info, err := s.store.Streams.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return store.ToError(err)
 	}

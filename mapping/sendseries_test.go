@@ -89,7 +89,7 @@ func (n seriesNodes) send(node int, parts []domain.Send) error {
 // wantStored checks how many messages the queue has ever stored, and returns its size.
 func (n seriesNodes) wantStored(want uint64) int64 {
 	n.Helper()
-	info, err := n.session.store.StreamInfo(n.Context(), n.queue.Queue, nil)
+	info, err := n.session.store.Streams.StreamInfo(n.Context(), n.queue.Queue, nil)
 	n.must(err)
 	if info.State.LastSeq != want {
 		n.Fatalf("%d messages were stored, want %d", info.State.LastSeq, want)

@@ -45,7 +45,7 @@ func (s *session) queueNamed(ctx context.Context, slots *semaphore.Weighted, nam
 		return domain.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
 	}
 	defer slots.Release(1)
-	queue, err := s.store.FindByName(ctx, name)
+	queue, err := s.store.Catalog.FindByName(ctx, name)
 	if err != nil {
 		s.queueNames.Delete(name)
 		return domain.QueueRef{}, err
@@ -147,7 +147,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[
 			}
 		}
 		defer b.announceFreeing(ref.Project)() // the retention period may be shorter now
-		return store.ToError(s.store.ApplyRetention(ctx, q))
+		return store.ToError(s.store.Streams.ApplyRetention(ctx, q))
 	})
 }
 

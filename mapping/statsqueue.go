@@ -184,7 +184,7 @@ type sampledStream struct {
 // selectStreams returns each queue's current stream. A pass calls it only once, because a queue that resumes gets a new stream.
 func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*StreamStats, listAgain bool) (selected map[domain.QueueID]sampledStream, err error) {
 	if listAgain || f.schedule.listsHibernated() {
-		if f.hibernated, err = f.s.store.Hibernated(ctx); err != nil {
+		if f.hibernated, err = f.s.store.Catalog.Hibernated(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +193,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Str
 	}
 	selected = make(map[domain.QueueID]sampledStream, len(logs))
 	for name, log := range logs {
-		if id, ok := schema.ParseStreamName(name); ok && name == f.s.store.PresentStream(id) { // skip obsolete streams that are being deleted
+		if id, ok := schema.ParseStreamName(name); ok && name == f.s.store.Streams.PresentStream(id) { // skip obsolete streams that are being deleted
 			selected[id] = sampledStream{StreamStats: log}
 		}
 	}
@@ -208,7 +208,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Str
 		if err != nil {
 			return nil, err
 		}
-		switch name, first := f.s.store.PresentStream(id), q.NextSequence(); {
+		switch name, first := f.s.store.Streams.PresentStream(id), q.NextSequence(); {
 		case r.Stream.Hibernated() && first > 0:
 			selected[id] = sampledStream{&StreamStats{Name: name, Led: true, First: first, Last: first - 1}, true}
 		case r.Stream.Hibernated() || r.Stream.Number > 0:
@@ -231,7 +231,7 @@ func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*Stre
 		if !ok {
 			continue
 		}
-		if number > 0 && !hibernated[id] && name != f.s.store.PresentStream(id) {
+		if number > 0 && !hibernated[id] && name != f.s.store.Streams.PresentStream(id) {
 			switch r, _, err := f.s.store.Records.Of(ctx, id); {
 			case err == nil:
 				number = r.Stream.Number
@@ -239,7 +239,7 @@ func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*Stre
 				return err
 			}
 		}
-		f.s.store.LearnStream(id, number)
+		f.s.store.Streams.LearnStream(id, number)
 	}
 	return nil
 }

@@ -178,7 +178,7 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 			if err != nil || len(all) != 3 {
 				t.Fatalf("the figures are %+v, %v; want all three queues", all, err)
 			}
-			if s.store.PresentStream(resumed.Queue) == schema.StreamName(resumed.Queue) {
+			if s.store.Streams.PresentStream(resumed.Queue) == schema.StreamName(resumed.Queue) {
 				t.Fatal("the queue has not resumed")
 			}
 			for _, q := range all {

@@ -56,10 +56,10 @@ func TestTargetDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	ps.wantStored(to, "old")
 	ps.loseJournal(source)
 	s, _ := ps.open(source)
-	info, err := s.store.PresentInfo(t.Context(), source.Queue)
+	info, err := s.store.Streams.PresentInfo(t.Context(), source.Queue)
 	ps.check(err)
-	ps.check(s.store.EndStream(t.Context(), source.Queue, info.Config.Name))
-	ps.check(s.store.Create(t.Context(), info.Config))
+	ps.check(s.store.Streams.EndStream(t.Context(), source.Queue, info.Config.Name))
+	ps.check(s.store.Streams.Create(t.Context(), info.Config))
 	send(t, ps.b, source, "new")
 	ps.wantStored(to, "old", "new")
 }
@@ -103,7 +103,7 @@ func TestTargetKeepsFIFOOrderWhenOneCopyIsRejected(t *testing.T) {
 	source, to, healthy := ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO), ps.queue("healthy", domain.FIFO)
 	s, _ := ps.open(to)
 	limitSize := func(size int32) {
-		info, err := s.store.PresentInfo(t.Context(), to.Queue)
+		info, err := s.store.Streams.PresentInfo(t.Context(), to.Queue)
 		ps.check(err)
 		info.Config.MaxMsgSize = size
 		_, err = s.store.JS.UpdateStream(t.Context(), info.Config)

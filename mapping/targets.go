@@ -139,7 +139,7 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 	if err != nil {
 		return
 	}
-	info, err := s.store.PresentInfo(ctx, ref.Queue)
+	info, err := s.store.Streams.PresentInfo(ctx, ref.Queue)
 	if err != nil || info.State.Msgs == 0 {
 		return
 	}
@@ -184,6 +184,6 @@ func (s *session) startOf(ctx context.Context, q *store.Queue, g domain.NewGroup
 	case g.Routing.Target == nil:
 		return 0, nil
 	}
-	info, err := s.store.PresentInfo(ctx, q.Ref.Queue) // does not resume a hibernating queue
+	info, err := s.store.Streams.PresentInfo(ctx, q.Ref.Queue) // does not resume a hibernating queue
 	return info.State.LastSeq + 1, err
 }

@@ -35,7 +35,7 @@ func (s *session) countVisible(ctx context.Context, all []store.Listed) error {
 }
 
 func (s *session) visibleInfo(ctx context.Context, q *store.Queue) (jetstream.StreamInfo, error) {
-	info, err := s.store.StreamInfo(ctx, q.Ref.Queue, nil)
+	info, err := s.store.Streams.StreamInfo(ctx, q.Ref.Queue, nil)
 	if err == nil {
 		info.State, err = s.coordinators.VisibleState(ctx, q, info.State)
 	}

@@ -43,7 +43,7 @@ func streamIsGone(err error) bool {
 // recordGone drops the vanished stream of a deleted queue. It keeps that of a hibernated one, because the copied record refers to it. It
 // reports whether the stream may have had messages that the backup lacks.
 func (c *Run) recordGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
-	now, err := c.store.PresentInfo(ctx, id)
+	now, err := c.store.Streams.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || store.Unreadable(err):
 		delete(c.copied, name)

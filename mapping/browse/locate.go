@@ -230,7 +230,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 
 // readableView returns a view of all stored messages of a queue, and the RetainedRange that identifies the consumed ones.
 func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.RetainedRange, error) {
-	info, err := s.Store.PresentInfo(ctx, q.Ref.Queue)
+	info, err := s.Store.Streams.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, coordinator.RetainedRange{}, err
 	}

@@ -73,7 +73,7 @@ func (s *Reader) view(ctx context.Context, q *store.Queue, source domain.Source,
 		return v, nil
 	}
 	if jsclient.NoStream(err) { // an idle, empty queue has no stream while it hibernates
-		info, err = s.Store.PresentInfo(ctx, q.Ref.Queue)
+		info, err = s.Store.Streams.PresentInfo(ctx, q.Ref.Queue)
 	}
 	if err != nil {
 		return nil, err

@@ -153,7 +153,7 @@ func (m *Manager) CountTagged(ctx context.Context, q *store.Queue, g schema.Grou
 	if err != nil {
 		return 0, err
 	}
-	n, err := m.Store.CountTagged(ctx, q, g, max(from, c.Removed+1))
+	n, err := m.Store.Tags.CountTagged(ctx, q, g, max(from, c.Removed+1))
 	if err != nil || c.Copies.Count(from) == 0 {
 		return n, err
 	}

@@ -84,11 +84,11 @@ func (m *Manager) openCoordinator(ctx context.Context, q *store.Queue, last jour
 		if err := m.Store.GroupsStore.Ensure(ctx); err != nil {
 			return nil, err
 		}
-		if err := m.Store.CheckExists(ctx, q.Ref.Queue); err != nil {
+		if err := m.Store.Streams.CheckExists(ctx, q.Ref.Queue); err != nil {
 			return nil, err // a deleted queue must not get a new journal
 		}
 	}
-	done, err := m.Store.Use(ctx, q.Ref.Queue)
+	done, err := m.Store.Streams.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (c *Coordinator) open(ctx context.Context, last journal.Page, seq uint64) e
 	var record *schema.Record
 	all, groupCtx := panics.WithContext(ctx)
 	if seq > 0 {
-		all.Go(func() error { return c.store.CheckExists(groupCtx, c.Queue.Ref.Queue) })
+		all.Go(func() error { return c.store.Streams.CheckExists(groupCtx, c.Queue.Ref.Queue) })
 	}
 	all.Go(func() (err error) {
 		if err := c.journal.Claim(groupCtx, last, seq); err != nil {

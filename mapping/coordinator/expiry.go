@@ -70,7 +70,7 @@ func (g *servedGroup) skipExpired(buf *readBuffer) (skipped bool, err error) {
 	var first uint64
 	var retention time.Duration
 	err = g.coord.withoutLock(func(ctx context.Context) error {
-		info, err := g.coord.store.StreamInfo(ctx, buf.queue.Ref.Queue, nil)
+		info, err := g.coord.store.Streams.StreamInfo(ctx, buf.queue.Ref.Queue, nil)
 		if err == nil {
 			first, retention = info.State.FirstSeq, info.Config.MaxAge
 		}

@@ -60,7 +60,7 @@ type feed struct {
 }
 
 func (m *Manager) durableOf(ref domain.GroupRef) pull.Consumer {
-	return pull.Consumer{Conn: m.Store.Account.Conn, JS: m.Store.JS, Stream: m.Store.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: m.creating}
+	return pull.Consumer{Conn: m.Store.Account.Conn, JS: m.Store.JS, Stream: m.Store.Streams.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: m.creating}
 }
 
 // DeleteDurable deletes the consumer of a deleted group in the background.

@@ -42,7 +42,7 @@ func (c *Coordinator) purgeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+	info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil {
 		return err
 	}

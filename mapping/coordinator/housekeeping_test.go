@@ -108,7 +108,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			// Send first: a publish that is retried after the short deduplication window would be stored twice.
 			body := strings.Repeat("x", tc.size)
 			a.send(t, body, body)
-			info, err := a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
+			info, err := a.Store.Streams.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
 			if err == nil {
 				info.Config.Duplicates = window
 				_, err = a.Store.JS.UpdateStream(t.Context(), info.Config)
@@ -125,7 +125,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			})
 			state.lastPurge, state.removals.old = time.Now().Add(-tc.sinceLastPurge), 2
 			enginetest.Wait(t, func() string {
-				if info, err := a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil); err != nil || time.Since(info.State.LastTime) < 2*window {
+				if info, err := a.Store.Streams.StreamInfo(t.Context(), a.q.Ref.Queue, nil); err != nil || time.Since(info.State.LastTime) < 2*window {
 					return fmt.Sprint("the messages are within the window: ", err)
 				}
 				return ""
@@ -133,7 +133,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			if err := c.purgeRemoved(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			info, err = a.Store.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
+			info, err = a.Store.Streams.StreamInfo(t.Context(), a.q.Ref.Queue, nil)
 			if purged := info.State.Msgs == 0; err != nil || purged != tc.purges {
 				t.Errorf("the stream has %d messages: %v", info.State.Msgs, err)
 			}

@@ -54,7 +54,7 @@ func TestDeletedQueueGetsNoCoordinator(t *testing.T) {
 	b.send(t, "1") // b now uses the stream
 	a.takeOver(t)
 	a.end()
-	if err := b.Store.EndStreams(ctx, id, func() {}); err != nil {
+	if err := b.Store.Streams.EndStreams(ctx, id, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	last, seq, err := b.lastPage(ctx, id)

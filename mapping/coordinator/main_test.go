@@ -60,7 +60,7 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 			n.Disconnect()
 		})
 		if i == 0 {
-			if err := m.Store.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
+			if err := m.Store.Streams.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -127,7 +127,7 @@ func (m *Manager) WakeGroup(queue, group string, kind domain.Kind) {
 	}
 }
 
-func (c *Coordinator) StreamName() string { return c.store.PresentStream(c.Queue.Ref.Queue) }
+func (c *Coordinator) StreamName() string { return c.store.Streams.PresentStream(c.Queue.Ref.Queue) }
 
 // Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
 func (m *Manager) Busy() bool {

@@ -46,7 +46,7 @@ type queueStorage struct {
 func (s queueStorage) ID() domain.QueueID { return s.queue.Ref.Queue }
 
 func (s queueStorage) State(ctx context.Context) (jetstream.StreamState, error) {
-	info, err := s.manager.Store.PresentInfo(ctx, s.ID())
+	info, err := s.manager.Store.Streams.PresentInfo(ctx, s.ID())
 	return info.State, err
 }
 

@@ -129,7 +129,7 @@ func (c *Coordinator) removeUnsubscribed(ctx context.Context) error {
 	if !c.Queue.IsTopic() || c.hasStartedGroups() {
 		return nil
 	}
-	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+	info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil || info.State.LastSeq <= c.currentRetained().Removed {
 		return err
 	}

@@ -165,7 +165,7 @@ func TestStaleLeaderDoesNotHideDeadLetterOrDelayedMessage(t *testing.T) {
 	former := schema.DeadConfig()
 	former.Name, former.Subjects, former.RePublish = "former", []string{"q.former"}, nil
 	stores := map[string]jetstream.StreamConfig{"dead.a": schema.DeadConfig(), "dly.a": schema.DelayConfig()}
-	if err := a.Store.Create(t.Context(), former); err != nil {
+	if err := a.Store.Streams.Create(t.Context(), former); err != nil {
 		t.Fatal(err)
 	}
 	var staleResponses atomic.Int64 // stale responses that remain
@@ -178,7 +178,7 @@ func TestStaleLeaderDoesNotHideDeadLetterOrDelayedMessage(t *testing.T) {
 	}
 	for subject, store := range stores {
 		staleResponses.Store(0)
-		if err := a.Store.Create(t.Context(), store); err != nil {
+		if err := a.Store.Streams.Create(t.Context(), store); err != nil {
 			t.Fatal(err)
 		}
 		stored, err := a.Store.Account.Publish(t.Context(), nats.NewMsg(subject), subject)

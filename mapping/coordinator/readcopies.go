@@ -156,7 +156,7 @@ func (c *Coordinator) expireCopies(ctx context.Context) error {
 	if time.Since(state.oldestAt) <= time.Duration(c.Queue.KeptFor.Load()) {
 		return nil
 	}
-	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil) // the cached retention may be out of date
+	info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil) // the cached retention may be out of date
 	if err != nil {
 		return err
 	}

@@ -280,7 +280,7 @@ func (c *Coordinator) expireSpared(ctx context.Context) error {
 	if spared <= removed || !c.Queue.Trims.Load() {
 		return nil
 	}
-	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+	info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil || info.State.FirstSeq <= removed+1 {
 		return err
 	}

@@ -199,7 +199,7 @@ func (c *Coordinator) openRetained(ctx context.Context, r *schema.Record, last j
 	if !mayHaveRetained(c.Queue.Queue, r) {
 		return nil
 	}
-	info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+	info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 	if err != nil {
 		return err
 	}

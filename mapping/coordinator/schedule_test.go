@@ -66,7 +66,7 @@ func (s testNode) setRetention(t *testing.T, seconds int) {
 	})
 	if err == nil {
 		s.q.Learn(r)
-		err = s.Store.ApplyRetention(t.Context(), s.q)
+		err = s.Store.Streams.ApplyRetention(t.Context(), s.q)
 	}
 	if err != nil {
 		t.Fatal(err)

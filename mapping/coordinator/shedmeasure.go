@@ -34,7 +34,7 @@ func (m *Manager) excessOverQuota(ctx context.Context) (int64, error) {
 // moving never counts twice.
 func (c *Coordinator) excessOverMaxBytes(ctx context.Context, limit int64) (int64, error) {
 	id := c.Queue.Ref.Queue
-	info, err := c.store.PresentInfo(ctx, id)
+	info, err := c.store.Streams.PresentInfo(ctx, id)
 	if err != nil {
 		return 0, err
 	}

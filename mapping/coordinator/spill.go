@@ -106,7 +106,7 @@ func (c *Coordinator) choosePrefix(ctx context.Context, retained RetainedRange, 
 	state := &c.space.remover
 	end, freed := retained.longestPrefix(settled, last, settledPerCopy)
 	if end > 0 && end != state.measured {
-		info, err := c.store.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
+		info, err := c.store.Streams.StreamInfo(ctx, c.Queue.Ref.Queue, nil)
 		if err != nil {
 			return 0, err
 		}

@@ -62,7 +62,7 @@ func allComplete(ctx context.Context, p *store.Project, ids []domain.QueueID, ch
 		if c := chains[subjectOf(id)]; c != nil && !c.broken {
 			continue
 		}
-		if _, err := p.PresentInfo(ctx, id); !jsclient.NoStream(err) {
+		if _, err := p.Streams.PresentInfo(ctx, id); !jsclient.NoStream(err) {
 			return false, err
 		}
 	}

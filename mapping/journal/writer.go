@@ -181,7 +181,7 @@ func (w *Writer) store(ctx context.Context, all []*nats.Msg) (uint64, error) {
 			}
 			if err == nil && seq == 0 && w.last > 0 {
 				// A journal is deleted with its queue.
-				if err := w.project.CheckExists(ctx, w.queue); err != nil {
+				if err := w.project.Streams.CheckExists(ctx, w.queue); err != nil {
 					return 0, err
 				}
 			}

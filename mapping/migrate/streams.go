@@ -45,7 +45,7 @@ func updateStream(ctx context.Context, p *store.Project, name string) error {
 	}
 	outdated := modernize(&info.Config)
 	if outdated {
-		if err := p.UpdateStream(ctx, info.Config); err != nil {
+		if err := p.Streams.UpdateStream(ctx, info.Config); err != nil {
 			return err
 		}
 	}
@@ -61,12 +61,12 @@ func updateStream(ctx context.Context, p *store.Project, name string) error {
 	if err != nil {
 		return err
 	}
-	return p.ApplyRetention(ctx, q)
+	return p.Streams.ApplyRetention(ctx, q)
 }
 
 // retainDeadLetters keeps the dead letters that releases up to 0.7.0 have stored for as long as their queues require.
 func retainDeadLetters(ctx context.Context, p *store.Project) error {
-	all, err := p.List(ctx)
+	all, err := p.Catalog.List(ctx)
 	for _, q := range all {
 		if q.Record != nil {
 			q.Record.Attributes.Apply(&q.Queue)

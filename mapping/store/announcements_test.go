@@ -31,7 +31,7 @@ func announce(t *testing.T, s *Project, id domain.QueueID) (reads *int) {
 func createHibernated(t *testing.T, s *Project, name string) (domain.QueueID, error) {
 	t.Helper()
 	q := domain.Queue{NewQueue: domain.NewQueue{Name: name, Mode: domain.Normal}, Ref: domain.QueueRef{Project: s.ID, Queue: domain.NewQueueID()}}
-	return q.Ref.Queue, s.CreateHibernated(t.Context(), q, schema.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
+	return q.Ref.Queue, s.Catalog.CreateHibernated(t.Context(), q, schema.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
 }
 
 func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {

@@ -42,7 +42,7 @@ func (b *BatchCheck) MessageTags(ctx context.Context, tags []string) error {
 		return nil
 	}
 	subject := schema.MessageSubject(b.q.Ref.Queue, tags)
-	if err := b.s.admitTagSet(ctx, b.q, subject, b.pending); err != nil {
+	if err := b.s.Tags.admitTagSet(ctx, b.q, subject, b.pending); err != nil {
 		return err
 	}
 	b.pending = append(b.pending, subject)

@@ -49,7 +49,7 @@ func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	if !jsclient.NoStream(err) {
 		return schema.SpillEpoch(info.Config), err
 	}
-	if err := s.ensure(ctx, schema.SpillConfig()); err != nil {
+	if err := s.Streams.ensure(ctx, schema.SpillConfig()); err != nil {
 		return "", err
 	}
 	info, err = s.Account.Info(ctx, schema.SpillStream, nil)

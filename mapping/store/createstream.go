@@ -38,13 +38,13 @@ const (
 //
 // Before the creation, Create waits until every server would accept a replica for the project. Otherwise JetStream would
 // delete the stream again, along with any messages stored meanwhile.
-func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
-	done, err := acquireCreateSlot(ctx, s.createSlots, s.Host.createSlots, s.Host.Capacity.Overloaded())
+func (s *Streams) Create(ctx context.Context, c jetstream.StreamConfig) error {
+	done, err := acquireCreateSlot(ctx, s.createSlots, s.project.Host.createSlots, s.project.Host.Capacity.Overloaded())
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := s.Host.Projects.Settle(ctx, s.ID); err != nil {
+	if err := s.project.Host.Projects.Settle(ctx, s.project.ID); err != nil {
 		return unavailableUnlessDeleted(err)
 	}
 	limited, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
@@ -63,16 +63,16 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 		}
 	}
 	if err == nil || errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
+		s.project.Catalog.AwaitListed(ctx, c.Name, c.Subjects[0], true)
 	}
 	return err
 }
 
 var errNoPeers = errors.New("too few servers can take another stream")
 
-func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) error {
-	return s.Host.creations.RetryDuringElection(ctx, func(ctx context.Context) error {
-		_, err := s.JS.CreateStream(ctx, c)
+func (s *Streams) requestStream(ctx context.Context, c jetstream.StreamConfig) error {
+	return s.project.Host.creations.RetryDuringElection(ctx, func(ctx context.Context) error {
+		_, err := s.project.JS.CreateStream(ctx, c)
 		switch jsclient.Code(err) {
 		case jsclient.CodeNoStream: // an earlier attempt is still in progress; see confirmMissing in tenancy/storage/jsclient
 			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
@@ -84,8 +84,8 @@ func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) e
 }
 
 // evictStream also waits for coordinators, because a queue counts as empty only after its consumed messages are removed.
-func (s *Project) evictStream(ctx context.Context) error {
-	return s.Host.Coordinators.AwaitRoom(ctx, s.ID, func() error { return s.Host.Capacity.EvictStream(ctx, s.ID) })
+func (s *Streams) evictStream(ctx context.Context) error {
+	return s.project.Host.Coordinators.AwaitRoom(ctx, s.project.ID, func() error { return s.project.Host.Capacity.EvictStream(ctx, s.project.ID) })
 }
 
 // acquireCreateSlot acquires a stream-creation slot from the project's semaphore and then from the node's, so a project that
@@ -117,14 +117,14 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 }
 
 // ensure creates a stream unless it exists. Like Create, it returns once the stream is listed.
-func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
+func (s *Streams) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
-		_, err := s.JS.Stream(ctx, c.Name)
+		_, err := s.project.JS.Stream(ctx, c.Name)
 		return err
 	})
 	switch {
 	case err == nil:
-		s.AwaitListed(ctx, c.Name, c.Subjects[0], true)
+		s.project.Catalog.AwaitListed(ctx, c.Name, c.Subjects[0], true)
 	case errors.Is(err, jetstream.ErrStreamNotFound):
 		err = s.Create(ctx, c)
 	}
@@ -145,7 +145,7 @@ type lazyStream struct {
 }
 
 func newLazyStream(s *Project, config func() jetstream.StreamConfig) *lazyStream {
-	return &lazyStream{create: func(ctx context.Context) error { return s.ensure(ctx, config()) }}
+	return &lazyStream{create: func(ctx context.Context) error { return s.Streams.ensure(ctx, config()) }}
 }
 
 // Ensure creates the stream if necessary. Callers that waited during an attempt share its result; if each made its own
@@ -171,13 +171,13 @@ func (n *lazyStream) Ensure(ctx context.Context) error {
 
 // CheckExists returns QueueNotFound if JetStream no longer has the queue. When a stream does not respond, that distinguishes a
 // deletion, possibly through another node, from a leader election. It resumes a hibernated queue.
-func (s *Project) CheckExists(ctx context.Context, id domain.QueueID) error {
+func (s *Streams) CheckExists(ctx context.Context, id domain.QueueID) error {
 	_, err := s.StreamInfo(ctx, id, nil)
 	return ToError(err)
 }
 
 // StreamInfo is like FindStream, but resumes a hibernated queue.
-func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []byte) (jetstream.StreamInfo, error) {
+func (s *Streams) StreamInfo(ctx context.Context, id domain.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
 		info, hibernated, err := s.FindStream(ctx, id, request)
 		if hibernated == nil || err != nil {
@@ -192,7 +192,7 @@ func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []b
 }
 
 // PresentInfo is like FindStream, but describes a hibernated queue as the empty stream that it would get.
-func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream.StreamInfo, error) {
+func (s *Streams) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream.StreamInfo, error) {
 	info, hibernated, err := s.FindStream(ctx, id, nil)
 	if hibernated == nil || err != nil {
 		return info, err
@@ -208,16 +208,16 @@ func hibernatedInfo(r *schema.Record) (info jetstream.StreamInfo, err error) {
 
 // FindStream returns a queue's stream info from the stream leader or, if the queue is hibernated and so has no stream, its
 // metadata record. request is the optional JSON body of the info request.
-func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, hibernated *schema.Record, err error) {
-	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
-		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Hibernated() {
+func (s *Streams) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, hibernated *schema.Record, err error) {
+	if q, ok := s.project.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
+		if r, _, err := s.project.Records.Of(ctx, id); err == nil && r.Stream.Hibernated() {
 			return info, r, nil
 		}
 	}
 	for {
 		asked := s.PresentStream(id)
-		if info, err = s.Account.Info(ctx, asked, request); err == nil && s.forceExpiry(ctx, id, &info) {
-			info, err = s.Account.Info(ctx, asked, request)
+		if info, err = s.project.Account.Info(ctx, asked, request); err == nil && s.forceExpiry(ctx, id, &info) {
+			info, err = s.project.Account.Info(ctx, asked, request)
 		}
 		if !jsclient.NoStream(err) {
 			return info, nil, err
@@ -229,7 +229,7 @@ func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []b
 		case r.Stream.Hibernated():
 			return info, r, nil
 		case !exists:
-			s.Drop(id)
+			s.project.Drop(id)
 			return info, nil, err
 		}
 	}
@@ -238,8 +238,8 @@ func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []b
 // resolveMissingStream reads the queue's metadata record to determine why the named stream was not found. If exists is true,
 // the queue is hibernating (idle and without a stream) or has a newer stream, whose name is now cached. Another goroutine
 // may have cached that name since the failed lookup. If exists is false, the queue was deleted.
-func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *schema.Record, exists bool, err error) {
-	r, revision, err := s.Records.Of(ctx, id)
+func (s *Streams) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *schema.Record, exists bool, err error) {
+	r, revision, err := s.project.Records.Of(ctx, id)
 	if err != nil || r.Stream.Hibernated() {
 		return r, true, err
 	}
@@ -251,7 +251,7 @@ func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, s
 		return r, false, nil
 	}
 	// A replaced leader of the metadata store may have returned an outdated record, so read it again linearizably.
-	if r, _, err = s.Records.latest(ctx, id); err != nil {
+	if r, _, err = s.project.Records.latest(ctx, id); err != nil {
 		return r, false, err
 	}
 	s.LearnStream(id, r.Stream.Number)

@@ -149,7 +149,7 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 
 func TestAProjectWithoutCoordinatorsReportsADeletedQueue(t *testing.T) {
 	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
-	if _, err := s.PresentInfo(t.Context(), domain.NewQueueID()); !jsclient.NoStream(err) {
+	if _, err := s.Streams.PresentInfo(t.Context(), domain.NewQueueID()); !jsclient.NoStream(err) {
 		t.Errorf("got %v, want a missing stream", err)
 	}
 }

@@ -16,17 +16,17 @@ import (
 // StoreDeadLetterIn moves the failed message f to the dead-letter queue target. It falls back to the group's own dead letters if target no
 // longer exists or has reached its limit on tag sets.
 func (s *Project) StoreDeadLetterIn(ctx context.Context, target domain.QueueID, l schema.DeadLetter, f jsclient.Message) error {
-	done, err := s.Use(ctx, target)
+	done, err := s.Streams.Use(ctx, target)
 	if err == nil {
 		defer done()
 		err = s.checkDeadLetterTags(ctx, target, l.Tags(f))
 	}
 	if err == nil {
 		m, id := l.InQueue(target, f)
-		s.expectCurrentStream(target, m)
+		s.Streams.expectCurrentStream(target, m)
 		err = s.publishDeadLetter(ctx, m, id)
 	}
-	if Has(err, errcode.BadMessageTag) || err != nil && Has(s.CheckExists(ctx, target), errcode.QueueNotFound) {
+	if Has(err, errcode.BadMessageTag) || err != nil && Has(s.Streams.CheckExists(ctx, target), errcode.QueueNotFound) {
 		return s.StoreDeadLetter(ctx, l)
 	}
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group domain.GroupI
 	if !g.SQS {
 		return "", nil
 	}
-	if _, err := s.PresentInfo(ctx, bound); !Has(ToError(err), errcode.QueueNotFound) {
+	if _, err := s.Streams.PresentInfo(ctx, bound); !Has(ToError(err), errcode.QueueNotFound) {
 		return bound, err
 	}
 	target, err := s.rebindDeadQueue(ctx, q, source)
@@ -108,7 +108,7 @@ func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source domain.Q
 	if name == "" {
 		return "", nil
 	}
-	id, err := s.FindByName(ctx, name)
+	id, err := s.Catalog.FindByName(ctx, name)
 	if err != nil {
 		return "", err
 	}

@@ -40,13 +40,13 @@ func subjectPrefix(q *Queue) string {
 	return strings.TrimSuffix(schema.QueueSubjects(q.Ref.Queue), ">")
 }
 
-func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
-	value, revision, err := s.Records.Get(ctx, schema.DelayedTagsKey(q.Ref.Queue))
+func (t *Tags) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
+	value, revision, err := t.project.Records.Get(ctx, schema.DelayedTagsKey(q.Ref.Queue))
 	all := make(delayedTagSets)
 	if err != nil || revision == 0 {
 		return all, 0, err
 	}
-	if err := s.Read("delayed tag sets of queue "+string(q.Ref.Queue), value, &all); err != nil {
+	if err := t.project.Read("delayed tag sets of queue "+string(q.Ref.Queue), value, &all); err != nil {
 		return nil, 0, err
 	}
 	now := time.Now().Unix()
@@ -55,8 +55,8 @@ func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagS
 }
 
 // addDelayedSubjects adds the subjects that q's tagged, delayed messages will have when they are due.
-func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
-	all, _, err := s.readDelayedTagSets(ctx, q)
+func (t *Tags) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
+	all, _, err := t.readDelayedTagSets(ctx, q)
 	for set := range all {
 		subjects[subjectPrefix(q)+set] = struct{}{}
 	}
@@ -64,10 +64,10 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 }
 
 // scanDelayedSubjects is addDelayedSubjects by reading messages, up to limit subjects. Too many messages give a retryable error.
-func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
+func (t *Tags) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
 	untagged, from := schema.MessageSubject(q.Ref.Queue, nil), uint64(1)
 	for range delayedScanBatches {
-		got, err := s.Account.ScanToEnd(ctx, schema.DelayStream, schema.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
+		got, err := t.project.Account.ScanToEnd(ctx, schema.DelayStream, schema.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
 		if jsclient.NoStream(err) {
 			return nil
 		}
@@ -118,7 +118,7 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	}
 	sets.delayed, sets.delayedRead = nil, time.Time{}
 	for {
-		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
+		all, revision, err := b.s.Tags.readDelayedTagSets(ctx, b.q)
 		if err == nil && all.extend(b.delays) {
 			if len(all) > schema.MaxTagSets {
 				if err := b.dropUnused(ctx, all); err != nil {
@@ -142,7 +142,7 @@ func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 	for set := range b.delays {
 		used[prefix+set] = struct{}{}
 	}
-	if err := b.s.scanDelayedSubjects(ctx, b.q, used, schema.MaxTagSets+1); err != nil {
+	if err := b.s.Tags.scanDelayedSubjects(ctx, b.q, used, schema.MaxTagSets+1); err != nil {
 		return err
 	}
 	if len(used) > schema.MaxTagSets {
@@ -153,11 +153,11 @@ func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 }
 
 // ForgetDelayedTags deletes the registered tag sets. Call it after purging the queue's delayed messages.
-func (s *Project) ForgetDelayedTags(ctx context.Context, q *Queue) error {
+func (t *Tags) ForgetDelayedTags(ctx context.Context, q *Queue) error {
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}
 	defer q.tagSets.lock.End()
 	q.tagSets.delayed, q.tagSets.delayedRead = nil, time.Time{}
-	return ToError(s.Records.Purge(ctx, schema.DelayedTagsKey(q.Ref.Queue)))
+	return ToError(t.project.Records.Purge(ctx, schema.DelayedTagsKey(q.Ref.Queue)))
 }

@@ -23,7 +23,7 @@ var errTooFewReplicas = errcode.Wrap(errcode.Unavailable, errors.New("too few re
 // FirstSeq returns the sequence of a queue's oldest message. A leader that has lost its first messages would report them as expired, so all
 // replicas are queried. If one still reports a lower sequence after a short pause, that is returned.
 func (s *Project) FirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, error) {
-	info, err := s.StreamInfo(ctx, queue.Queue, nil)
+	info, err := s.Streams.StreamInfo(ctx, queue.Queue, nil)
 	if err != nil {
 		return 0, err
 	}

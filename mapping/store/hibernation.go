@@ -81,17 +81,17 @@ func (h *Host) ReleaseStream(id domain.QueueID, unused time.Duration) bool {
 }
 
 // Use gives the queue a stream, and prevents hibernation until done is called. All publishing and delivering code must call it.
-func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err error) {
-	u := s.Host.uses.begin(id)
-	done = func() { s.Host.uses.end(u) }
-	if u.isRegistered(s) {
+func (s *Streams) Use(ctx context.Context, id domain.QueueID) (done func(), err error) {
+	u := s.project.Host.uses.begin(id)
+	done = func() { s.project.Host.uses.end(u) }
+	if u.isRegistered(s.project) {
 		return done, nil
 	}
 	domain.NotifyStreamWait(ctx)
 	registered := false
 	defer func() {
 		if !registered {
-			s.Host.uses.end(u)
+			s.project.Host.uses.end(u)
 		}
 	}()
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
@@ -112,9 +112,9 @@ func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err 
 var errHibernating = errors.New("the queue is hibernated")
 
 // register adds this process to the stream's users in the queue's record. It resumes a hibernating queue.
-func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse) error {
-	for !u.isRegistered(s) {
-		r, revision, err := s.Records.Of(ctx, id)
+func (s *Streams) register(ctx context.Context, id domain.QueueID, u *streamUse) error {
+	for !u.isRegistered(s.project) {
+		r, revision, err := s.project.Records.Of(ctx, id)
 		switch {
 		case err != nil:
 		case r.Stream.Hibernated():
@@ -125,7 +125,7 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 					return err // do not create a record for a deleted queue
 				}
 			}
-			r, err = s.Records.change(ctx, id, s.addSelf)
+			r, err = s.project.Records.change(ctx, id, s.addSelf)
 		}
 		switch {
 		case errors.Is(err, errHibernating): // the queue hibernated after the record was read; retry
@@ -136,24 +136,24 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 		default:
 			s.LearnStream(id, r.Stream.Number)
 			s.firstStreamNumbers.Store(id, r.Stream.First)
-			u.registered.Store(s.ID, weak.Make(s))
+			u.registered.Store(s.project.ID, weak.Make(s.project))
 		}
 	}
 	return nil
 }
 
 // addSelf adds this process to the stream's users in r, or returns errHibernating.
-func (s *Project) addSelf(r *schema.Record) error {
+func (s *Streams) addSelf(r *schema.Record) error {
 	if r.Stream.Hibernated() {
 		return errHibernating
 	}
-	r.Stream.Admit(schema.User{Node: s.Host.Node, Process: s.Host.Coordinators.Name()})
+	r.Stream.Admit(schema.User{Node: s.project.Host.Node, Process: s.project.Host.Coordinators.Name()})
 	return nil
 }
 
 // resume creates the next stream of a hibernating queue, registers this process, and returns the updated record. Of several nodes, one
 // creates the stream and the others find it.
-func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Record) (*schema.Record, error) {
+func (s *Streams) resume(ctx context.Context, id domain.QueueID, r *schema.Record) (*schema.Record, error) {
 	number := r.Stream.Number
 	config, err := r.Stream.NextConfig()
 	if err != nil {
@@ -167,7 +167,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 			break
 		}
 		// Another stream has the queue's subjects. r may have come from a replaced leader, so read it again linearizably.
-		now, _, err := s.Records.latest(ctx, id)
+		now, _, err := s.project.Records.latest(ctx, id)
 		if err == nil && (now.Stream.Number != number || !now.Stream.Hibernated()) {
 			err = errHibernating
 		}
@@ -184,7 +184,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return nil, err
 	}
-	r, err = s.Records.change(ctx, id, func(r *schema.Record) error {
+	r, err = s.project.Records.change(ctx, id, func(r *schema.Record) error {
 		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Hibernated() {
 			return errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 		}
@@ -202,7 +202,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 	if kept, changed := r.Attributes.KeptFor(); !changed || kept == config.MaxAge {
 		return r, nil
 	}
-	q, err := s.Queue(ctx, id) // reapply the retention: a concurrent update saw a hibernating queue and skipped the stream
+	q, err := s.project.Queue(ctx, id) // reapply the retention: a concurrent update saw a hibernating queue and skipped the stream
 	if err != nil {
 		return nil, err
 	}
@@ -210,8 +210,8 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 }
 
 // RemoveStreams deletes a queue's streams up to the given number; see schema.NumberedStream.
-func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
-	names, err := s.Account.Names(ctx, schema.QueueSubjects(id))
+func (s *Streams) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
+	names, err := s.project.Account.Names(ctx, schema.QueueSubjects(id))
 	if err != nil {
 		return err
 	}
@@ -227,9 +227,9 @@ func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number u
 
 // EndStreams deletes a queue's stream and clears its record, so that no node can recreate the stream. It retries if another node changes
 // the record meanwhile. endCoordinator runs before the clearing, and must stop deliveries and notify waiting requests.
-func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordinator func()) error {
+func (s *Streams) EndStreams(ctx context.Context, id domain.QueueID, endCoordinator func()) error {
 	for {
-		r, revision, err := s.Records.Of(ctx, id)
+		r, revision, err := s.project.Records.Of(ctx, id)
 		if Unreadable(err) { // no node can decode the record, so none can resume the queue
 			defer endCoordinator()
 			return s.RemoveStreams(ctx, id, math.MaxUint32)
@@ -243,7 +243,7 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 			return err
 		}
 		endCoordinator()
-		_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+		_, err = s.project.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
 		if errors.Is(err, ErrConflict) && tick.Sleep(ctx, jsclient.FirstPause) {
 			continue
 		}
@@ -252,32 +252,32 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 }
 
 // EndHibernated clears a queue's record if check returns nil. It returns ErrConflict unless the queue hibernates and stays unchanged.
-func (s *Project) EndHibernated(ctx context.Context, id domain.QueueID, check func() error) error {
-	r, revision, err := s.Records.Of(ctx, id)
+func (s *Streams) EndHibernated(ctx context.Context, id domain.QueueID, check func() error) error {
+	r, revision, err := s.project.Records.Of(ctx, id)
 	if err != nil || !r.Stream.Hibernated() {
 		return cmp.Or(err, ErrConflict)
 	}
 	if err := cmp.Or(s.RemoveStreams(ctx, id, r.Stream.Number), check()); err != nil {
 		return err
 	}
-	defer s.Drop(id)
-	_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+	defer s.project.Drop(id)
+	_, err = s.project.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
 	return err
 }
 
 // EndStream deletes one stream of a queue, and waits until no server lists it or responds for it.
-func (s *Project) EndStream(ctx context.Context, id domain.QueueID, stream string) error {
+func (s *Streams) EndStream(ctx context.Context, id domain.QueueID, stream string) error {
 	if err := s.DeleteStream(ctx, stream); err != nil {
 		return err
 	}
-	s.AwaitListed(ctx, stream, schema.QueueSubjects(id), false)
-	s.AwaitDeleted(ctx, stream)
+	s.project.Catalog.AwaitListed(ctx, stream, schema.QueueSubjects(id), false)
+	s.project.Catalog.AwaitDeleted(ctx, stream)
 	return nil
 }
 
 // DeleteStream deletes a stream. A missing stream is not an error.
-func (s *Project) DeleteStream(ctx context.Context, name string) error {
-	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
+func (s *Streams) DeleteStream(ctx context.Context, name string) error {
+	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error { return s.project.JS.DeleteStream(ctx, name) })
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}
@@ -285,7 +285,7 @@ func (s *Project) DeleteStream(ctx context.Context, name string) error {
 }
 
 // LearnStream caches the number of a queue's current stream, unless the cached one is higher.
-func (s *Project) LearnStream(id domain.QueueID, number uint32) {
+func (s *Streams) LearnStream(id domain.QueueID, number uint32) {
 	for number > 0 {
 		known, found := s.streamNumbers.LoadOrStore(id, number)
 		if !found || known.(uint32) >= number || s.streamNumbers.CompareAndSwap(id, known, number) {
@@ -296,7 +296,7 @@ func (s *Project) LearnStream(id domain.QueueID, number uint32) {
 }
 
 // resolveStream maps the name of a queue's initial stream to that of its current one. It returns other names unchanged.
-func (s *Project) resolveStream(stream string) string {
+func (s *Streams) resolveStream(stream string) string {
 	if !s.hasStreamNumbers.Load() {
 		return stream
 	}
@@ -308,7 +308,7 @@ func (s *Project) resolveStream(stream string) string {
 }
 
 // PresentStream returns the name of a queue's current stream, according to this node's cache.
-func (s *Project) PresentStream(id domain.QueueID) string {
+func (s *Streams) PresentStream(id domain.QueueID) string {
 	if number, ok := s.streamNumbers.Load(id); ok {
 		return schema.NumberedStream(id, number.(uint32))
 	}
@@ -316,7 +316,7 @@ func (s *Project) PresentStream(id domain.QueueID) string {
 }
 
 // expectCurrentStream makes only the queue's current stream accept the message. A lagging server may still have an older one.
-func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
+func (s *Streams) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 	first, _ := s.firstStreamNumbers.Load(id)
 	if number, ok := s.streamNumbers.Load(id); ok && number != first {
 		m.Header[jetstream.ExpectedStreamHeader] = []string{schema.NumberedStream(id, number.(uint32))}

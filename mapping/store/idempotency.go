@@ -209,7 +209,7 @@ func (p *Publisher) compareMoved(ctx context.Context, o *Outgoing) error {
 	}
 	switch err := p.project.Account.ConfirmLeader(ctx, schema.StreamName(queue)); {
 	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
-		return cmp.Or(p.project.CheckExists(ctx, queue), jsclient.MarkTransient(err))
+		return cmp.Or(p.project.Streams.CheckExists(ctx, queue), jsclient.MarkTransient(err))
 	case err != nil:
 		return err
 	}
@@ -250,7 +250,7 @@ func (p *Publisher) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (s
 
 func (p *Publisher) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
 	if !o.Delayed {
-		_, hibernated, err := p.project.FindStream(ctx, q.Ref.Queue, nil)
+		_, hibernated, err := p.project.Streams.FindStream(ctx, q.Ref.Queue, nil)
 		return hibernated == nil, err
 	}
 	_, err := p.project.Account.Info(ctx, schema.DelayStream, nil)

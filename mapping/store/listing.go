@@ -27,16 +27,16 @@ type Listed struct {
 }
 
 // List returns all queues, newest first. It queries each leader, because JetStream's listing takes seconds while a stream has none.
-func (s *Project) List(ctx context.Context) ([]Listed, error) {
-	all, err := s.readCatalog(ctx)
+func (c *Catalog) List(ctx context.Context) ([]Listed, error) {
+	all, err := c.readCatalog(ctx)
 	if err != nil {
 		return nil, ToError(err)
 	}
-	return s.describeSome(ctx, all, slices.Collect(maps.Keys(all)))
+	return c.describeSome(ctx, all, slices.Collect(maps.Keys(all)))
 }
 
 // describe returns the queues that have one of the named streams or have ever hibernated, newest first.
-func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, hibernated []domain.QueueID) ([]Listed, error) {
+func (c *Catalog) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, hibernated []domain.QueueID) ([]Listed, error) {
 	present := make(map[domain.QueueID]*jetstream.StreamInfo, len(infos)+len(hibernated)) // the value is nil for a queue without a stream
 	numbers := make(map[domain.QueueID]uint32)
 	for _, id := range hibernated {
@@ -51,13 +51,13 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 		present[id], numbers[id] = info, number
 	}
 	ids := slices.Collect(maps.Keys(present))
-	records, err := s.Records.OfEach(ctx, ids)
+	records, err := c.project.Records.OfEach(ctx, ids)
 	if err != nil {
 		return nil, ToError(err)
 	}
 	queues := make([]Listed, 0, len(ids))
 	for i, id := range ids {
-		q, last, err := s.listed(ctx, domain.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
+		q, last, err := c.listed(ctx, domain.QueueRef{Project: c.project.ID, Queue: id}, present[id], records[i])
 		if Has(err, errcode.QueueNotFound) || Unreadable(err) {
 			continue // skip a deleted or undecodable queue, and list the others
 		}
@@ -73,12 +73,12 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 }
 
 // listed returns a queue for a listing, and its last sequence. info is nil without a stream, and r if the record is unreadable.
-func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *schema.Record) (q domain.Queue, last uint64, err error) {
+func (c *Catalog) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *schema.Record) (q domain.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
 	case info != nil:
 		q, state, err = parseInfo(ref, *info)
-		err = s.Host.Unreadable.Met("stream of queue "+string(ref.Queue), err)
+		err = c.project.Host.Unreadable.Met("stream of queue "+string(ref.Queue), err)
 	case r != nil && r.Stream.Hibernated():
 		var hibernated jetstream.StreamInfo
 		if hibernated, err = hibernatedInfo(r); err == nil {
@@ -87,14 +87,14 @@ func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstre
 	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
 		q = domain.Queue{Ref: ref, NewQueue: domain.NewQueue{Name: string(ref.Queue), Mode: domain.Normal}}
 	default: // the queue got a new stream, or was deleted, after the streams were listed
-		q, state, err = s.ReadQueue(ctx, ref)
+		q, state, err = c.ReadQueue(ctx, ref)
 	}
 	q.Messages = int64(state.Msgs)
 	return q, state.LastSeq, ToError(err)
 }
 
-func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
-	info, err := s.PresentInfo(ctx, ref.Queue)
+func (c *Catalog) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
+	info, err := c.project.Streams.PresentInfo(ctx, ref.Queue)
 	if err != nil {
 		return domain.Queue{}, jetstream.StreamState{}, ToError(err)
 	}
@@ -110,8 +110,8 @@ func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, je
 }
 
 // Hibernated returns the queues that have ever hibernated. Some may since have resumed or been deleted.
-func (s *Project) Hibernated(ctx context.Context) (ids []domain.QueueID, err error) {
-	info, err := s.Account.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.HibernatedPrefix + "*"}))
+func (c *Catalog) Hibernated(ctx context.Context) (ids []domain.QueueID, err error) {
+	info, err := c.project.Account.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.HibernatedPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil
 	}
@@ -125,11 +125,11 @@ func (s *Project) Hibernated(ctx context.Context) (ids []domain.QueueID, err err
 
 // AwaitListed waits until the stream is listed under subject, or unless exists until it is not. The meta leader can lag behind the
 // replicas, and report a new stream as missing or a deleted name as taken. It gives up silently after an error or listingTimeout.
-func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
+func (c *Catalog) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	for backoff := tick.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; { // back off, because each request adds load to the JetStream meta leader
-		names, err := s.Account.Names(ctx, subject)
+		names, err := c.project.Account.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
 			return // best effort: the next request will report a persistent error
 		}
@@ -140,11 +140,11 @@ func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exist
 }
 
 // AwaitDeleted waits until no server responds for a deleted stream. One that has not applied the deletion may briefly lead it.
-func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
+func (c *Catalog) AwaitDeleted(ctx context.Context, stream string) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	for {
-		if _, err := s.Account.Info(ctx, stream, nil); err != nil || !tick.Sleep(ctx, jsclient.FirstPause) {
+		if _, err := c.project.Account.Info(ctx, stream, nil); err != nil || !tick.Sleep(ctx, jsclient.FirstPause) {
 			return
 		}
 	}

@@ -34,7 +34,7 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	})
 	q.Name = "orders"
 	id := domain.NewQueueID()
-	if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
+	if err := s.Streams.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	created, err := s.Queue(t.Context(), id)

@@ -16,32 +16,32 @@ import (
 )
 
 // CheckNameFree returns an error if a queue with the name exists or is being created.
-func (s *Project) CheckNameFree(ctx context.Context, name string) error {
-	if err := s.CheckNoStreamHas(ctx, name); err != nil {
+func (c *Catalog) CheckNameFree(ctx context.Context, name string) error {
+	if err := c.CheckNoStreamHas(ctx, name); err != nil {
 		return err
 	}
-	return s.checkUnclaimed(ctx, name)
+	return c.checkUnclaimed(ctx, name)
 }
 
 // checkUnclaimed fails if a record assigns the name to an existing queue; see OwnerOfName.
-func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
-	owner, err := s.OwnerOfName(ctx, name)
+func (c *Catalog) checkUnclaimed(ctx context.Context, name string) error {
+	owner, err := c.OwnerOfName(ctx, name)
 	if err != nil || owner == "" {
 		return ToError(err)
 	}
-	return cmp.Or(ToError(s.ensureListed(ctx, owner)), NameTaken(name))
+	return cmp.Or(ToError(c.ensureListed(ctx, owner)), NameTaken(name))
 }
 
 // CheckNoStreamHas returns QueueExists if a stream reserves the name by its schema.NameSubject, as only a queue's initial stream does.
-func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
+func (c *Catalog) CheckNoStreamHas(ctx context.Context, name string) error {
 	for end := time.Now().Add(listingTimeout); ; {
-		taken, err := s.Account.Names(ctx, schema.NameSubject(name))
+		taken, err := c.project.Account.Names(ctx, schema.NameSubject(name))
 		if err != nil || len(taken) == 0 {
 			return ToError(err)
 		}
 		// After a project is deleted and recreated, a lagging JetStream meta leader may list a stream that no longer exists.
 		asked, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
-		_, err = s.Account.Info(asked, taken[0], nil)
+		_, err = c.project.Account.Info(asked, taken[0], nil)
 		cancel()
 		if err == nil || time.Now().After(end) {
 			return NameTaken(name)
@@ -53,10 +53,10 @@ func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 }
 
 // CountQueues returns an upper bound on the number of queues in the project.
-func (s *Project) CountQueues(ctx context.Context) (int, error) {
-	all, err := s.readCatalog(ctx)
+func (c *Catalog) CountQueues(ctx context.Context) (int, error) {
+	all, err := c.readCatalog(ctx)
 	if err != nil {
-		s.unclaimed.Store(nil)
+		c.unclaimed.Store(nil)
 		return 0, ToError(err)
 	}
 	var unclaimed []domain.QueueID
@@ -65,7 +65,7 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 			unclaimed = append(unclaimed, id)
 		}
 	}
-	s.unclaimed.Store(&unclaimed)
+	c.unclaimed.Store(&unclaimed)
 	return len(all), nil
 }
 
@@ -74,26 +74,26 @@ const maxNameReads = 16
 
 // streamMayHave reports whether a stream subject may reserve the name. It considers the queues of the last CountQueues, and returns true if
 // any of their names is not cached. Each call loads some of those in the background.
-func (s *Project) streamMayHave(name string) bool {
-	unclaimed := s.unclaimed.Load()
+func (c *Catalog) streamMayHave(name string) bool {
+	unclaimed := c.unclaimed.Load()
 	if unclaimed == nil {
 		return true
 	}
 	var unknown []domain.QueueID
 	for _, id := range *unclaimed {
-		switch q, known := s.KnownQueue(id); {
+		switch q, known := c.project.KnownQueue(id); {
 		case known && q.Name == name:
 			return true
 		case !known && len(unknown) < maxNameReads:
 			unknown = append(unknown, id)
 		}
 	}
-	if len(unknown) > 0 && s.readsNames.CompareAndSwap(false, true) {
-		s.Spawn(func() {
-			defer s.readsNames.Store(false)
+	if len(unknown) > 0 && c.readsNames.CompareAndSwap(false, true) {
+		c.project.Spawn(func() {
+			defer c.readsNames.Store(false)
 			for _, id := range unknown {
-				if _, err := s.Queue(s.Base, id); err != nil { // the load is not retried until the next CountQueues
-					s.unclaimed.CompareAndSwap(unclaimed, nil)
+				if _, err := c.project.Queue(c.project.Base, id); err != nil { // the load is not retried until the next CountQueues
+					c.unclaimed.CompareAndSwap(unclaimed, nil)
 					return
 				}
 			}
@@ -103,19 +103,19 @@ func (s *Project) streamMayHave(name string) bool {
 }
 
 // FindByName returns the ID of the named queue, or QueueNotFound. It does not resume a hibernating queue.
-func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
-	found, err := s.Account.Names(ctx, schema.NameSubject(name))
+func (c *Catalog) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
+	found, err := c.project.Account.Names(ctx, schema.NameSubject(name))
 	if err != nil {
 		return "", ToError(err)
 	}
 	for _, stream := range found {
 		if id, ok := schema.ParseStreamName(stream); ok {
-			if _, err := s.PresentInfo(ctx, id); !Has(ToError(err), errcode.QueueNotFound) {
+			if _, err := c.project.Streams.PresentInfo(ctx, id); !Has(ToError(err), errcode.QueueNotFound) {
 				return id, ToError(err)
 			}
 		}
 	}
-	owner, err := s.OwnerOfName(ctx, name)
+	owner, err := c.OwnerOfName(ctx, name)
 	if err == nil && owner == "" {
 		return "", &errcode.Error{Code: errcode.QueueNotFound}
 	}
@@ -124,34 +124,34 @@ func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, 
 
 // OwnerOfName returns the existing queue to which a record assigns the name, or "". Only queues that have hibernated have such a record, so
 // "" does not prove that the name is free.
-func (s *Project) OwnerOfName(ctx context.Context, name string) (domain.QueueID, error) {
-	owner, _, err := s.claimOf(ctx, name)
+func (c *Catalog) OwnerOfName(ctx context.Context, name string) (domain.QueueID, error) {
+	owner, _, err := c.claimOf(ctx, name)
 	if err != nil || owner == "" {
 		return "", err
 	}
-	if _, _, err = s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: owner}); Has(err, errcode.QueueNotFound) {
+	if _, _, err = c.ReadQueue(ctx, domain.QueueRef{Project: c.project.ID, Queue: owner}); Has(err, errcode.QueueNotFound) {
 		return "", nil // the queue was deleted
 	}
 	return owner, err
 }
 
 // claimOf reads a name's record. owner is "" if the name is unassigned, and may be a deleted queue. revision is 0 without a record.
-func (s *Project) claimOf(ctx context.Context, name string) (owner domain.QueueID, revision uint64, err error) {
-	value, revision, err := s.Records.Get(ctx, schema.NameKey(name))
+func (c *Catalog) claimOf(ctx context.Context, name string) (owner domain.QueueID, revision uint64, err error) {
+	value, revision, err := c.project.Records.Get(ctx, schema.NameKey(name))
 	if err == nil && revision > 0 {
-		err = s.Read("owner of the name "+name, value, &owner)
+		err = c.project.Read("owner of the name "+name, value, &owner)
 	}
 	return owner, revision, err
 }
 
 // ReleaseName frees the name of the deleted queue id, if a metadata record still assigns the name to that queue.
-func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueID) error {
-	claimed, revision, err := s.claimOf(ctx, name)
+func (c *Catalog) ReleaseName(ctx context.Context, name string, id domain.QueueID) error {
+	claimed, revision, err := c.claimOf(ctx, name)
 	if err != nil || claimed != id {
 		return err
 	}
 	// Use compare-and-set instead of a purge, because another queue may have taken the name meanwhile.
-	_, err = s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
+	_, err = c.project.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}
@@ -163,12 +163,12 @@ const namePlaceholderTTL = 5 * time.Minute
 
 // MarkName writes a placeholder, and must precede the creation of a queue with a stream. It lasts until every node has seen that stream in
 // CountQueues, so CreateHibernated need not search for a new stream if the name has no record.
-func (s *Project) MarkName(ctx context.Context, name string) error {
+func (c *Catalog) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
-		if _, err := s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
+		if _, err := c.project.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
-		claimed, now, err := s.claimOf(ctx, name)
+		claimed, now, err := c.claimOf(ctx, name)
 		if err != nil || claimed != "" { // an assigned name needs no mark: it has a record, and ReleaseName leaves a temporary one
 			return err
 		}
@@ -180,36 +180,36 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 }
 
 // CreateHibernated creates a queue that gets the stream first at its first use. Its name check relies on a recent CountQueues.
-func (s *Project) CreateHibernated(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
+func (c *Catalog) CreateHibernated(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
-	if s.streamMayHave(name) {
-		if err := s.CheckNoStreamHas(ctx, name); err != nil {
+	if c.streamMayHave(name) {
+		if err := c.CheckNoStreamHas(ctx, name); err != nil {
 			return err
 		}
 	}
 	r := schema.Record{Stream: schema.Unused(id, first)}
 	own, listed := write{schema.RecordKey(id), jsclient.JSON(r), 0}, write{schema.HibernatedKey(id), []byte("{}"), 0}
 	var marked bool // the name had a record, so a stream created since the last CountQueues may reserve it
-	err := s.claimName(ctx, name, id, func(claim write) error {
+	err := c.claimName(ctx, name, id, func(claim write) error {
 		marked = marked || claim.revision > 0
-		return s.Records.putAtomic(ctx, own, claim, listed)
+		return c.project.Records.putAtomic(ctx, own, claim, listed)
 	})
 	var taken []string
 	if err == nil && marked {
-		taken, err = s.Account.Names(ctx, schema.NameSubject(name))
+		taken, err = c.project.Account.Names(ctx, schema.NameSubject(name))
 	}
 	if len(taken) > 0 { // a queue that was created with a stream has the name
-		return errors.Join(NameTaken(name), s.Records.Purge(ctx, schema.RecordKey(id), schema.HibernatedKey(id)), s.ReleaseName(ctx, name, id))
+		return errors.Join(NameTaken(name), c.project.Records.Purge(ctx, schema.RecordKey(id), schema.HibernatedKey(id)), c.ReleaseName(ctx, name, id))
 	}
 	if err == nil {
-		s.cacheQueue(q, &r)
+		c.project.cacheQueue(q, &r)
 	}
 	return err
 }
 
 // ListHibernated writes the marker by which listings find a queue without a stream; see Hibernated.
-func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
-	_, err := s.Records.Put(ctx, schema.HibernatedKey(id), []byte("{}"), 0, 0)
+func (c *Catalog) ListHibernated(ctx context.Context, id domain.QueueID) error {
+	_, err := c.project.Records.Put(ctx, schema.HibernatedKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
 		return nil // the marker already exists
 	}
@@ -217,34 +217,34 @@ func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
 }
 
 // ensureListed writes the marker if an interrupted creation left it out. A retry gets "already exists", so the queue must be listed.
-func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
-	_, revision, err := s.Records.Get(ctx, schema.HibernatedKey(id))
+func (c *Catalog) ensureListed(ctx context.Context, id domain.QueueID) error {
+	_, revision, err := c.project.Records.Get(ctx, schema.HibernatedKey(id))
 	if err != nil || revision > 0 {
 		return err
 	}
-	return s.ListHibernated(ctx, id)
+	return c.ListHibernated(ctx, id)
 }
 
 // ClaimName reserves the name by a record, for a queue without a stream that does. It returns QueueExists if another queue has it.
-func (s *Project) ClaimName(ctx context.Context, name string, id domain.QueueID) error {
-	return s.claimName(ctx, name, id, func(w write) error {
-		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
+func (c *Catalog) ClaimName(ctx context.Context, name string, id domain.QueueID) error {
+	return c.claimName(ctx, name, id, func(w write) error {
+		_, err := c.project.Records.Put(ctx, w.key, w.value, w.revision, 0)
 		return err
 	})
 }
 
 // claimName is ClaimName with put as the write, which it retries after ErrConflict.
-func (s *Project) claimName(ctx context.Context, name string, id domain.QueueID, put func(write) error) error {
+func (c *Catalog) claimName(ctx context.Context, name string, id domain.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
 		if err := put(write{schema.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {
 			return err
 		}
-		claimed, now, err := s.claimOf(ctx, name)
+		claimed, now, err := c.claimOf(ctx, name)
 		if err != nil || claimed == id {
 			return err
 		}
 		if claimed != "" {
-			if err := s.checkUnclaimed(ctx, name); err != nil {
+			if err := c.checkUnclaimed(ctx, name); err != nil {
 				return err
 			}
 		}

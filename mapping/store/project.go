@@ -22,6 +22,7 @@ import (
 )
 
 // Project is a node's connection to one project's streams and records, with its caches. All its state can be discarded and reloaded.
+// Its own methods cache queues and their records, read messages and store dead letters. The types below have the other jobs.
 type Project struct {
 	Account    *jsclient.Account // access to the streams in the project's NATS account; nil until Connect is called
 	Host       *Host
@@ -31,6 +32,9 @@ type Project struct {
 	Memory     *tenancy.MemoryAccount
 
 	JS          jetstream.JetStream
+	Streams     *Streams
+	Catalog     *Catalog
+	Tags        *Tags
 	Publisher   *Publisher
 	Records     *records
 	Quota       *quota.Project
@@ -46,8 +50,6 @@ type Project struct {
 	Stop context.CancelCauseFunc
 	work sync.WaitGroup // tracks the goroutines started by Spawn
 
-	createSlots *semaphore.Weighted // limits concurrent stream creations
-
 	closing struct {
 		sync.Mutex
 		started bool
@@ -57,28 +59,43 @@ type Project struct {
 	queues   map[domain.QueueID]*Queue
 	caches   cacheCharge
 	watch    *recordWatch
+}
 
-	unclaimed   atomic.Pointer[[]domain.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
-	listedNames atomic.Pointer[map[domain.QueueID]string] // the queues' names as of the last Select; never modified
-	readsNames  atomic.Bool                               // true while a background read of queue names is running
+// Streams creates, finds, hibernates and deletes the streams of a project's queues.
+type Streams struct {
+	project     *Project
+	createSlots *semaphore.Weighted // limits concurrent stream creations
 
 	streamNumbers      sync.Map    // maps a queue ID to the numeric suffix (uint32) of its current stream's name, if it has one
 	hasStreamNumbers   atomic.Bool // true once streamNumbers has an entry; until then lookups in it are skipped
 	firstStreamNumbers sync.Map    // maps the ID of a queue used by this process to the numeric suffix of its first stream
 }
 
+// Catalog knows which queues a project has. It claims and resolves their names, and lists them.
+type Catalog struct {
+	project *Project
+
+	unclaimed   atomic.Pointer[[]domain.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
+	listedNames atomic.Pointer[map[domain.QueueID]string] // the queues' names as of the last Select; never modified
+	readsNames  atomic.Bool                               // true while a background read of queue names is running
+}
+
+// Tags counts a queue's messages by their tags, and limits its tag combinations.
+type Tags struct{ project *Project }
+
 // New returns a project that is not connected yet.
 func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) *Project {
 	log = log.With("project", string(id))
 	s := &Project{
 		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[domain.QueueID]*Queue),
-		createSlots: semaphore.NewWeighted(projectCreateSlots), Memory: h.Memory.Account(id),
+		Memory:  h.Memory.Account(id),
 		Dropped: func(domain.QueueID) {}, // a migration has no coordinators
 	}
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, schema.DeadConfig), newLazyStream(s, schema.DelayConfig), newLazyStream(s, schema.GroupsConfig)
 	s.longDeadStore = &lazyStream{create: s.lengthenDeadStore}
 	s.Base, s.Stop = context.WithCancelCause(base)
-	s.Publisher = &Publisher{s}
+	s.Streams = &Streams{project: s, createSlots: semaphore.NewWeighted(projectCreateSlots)}
+	s.Catalog, s.Tags, s.Publisher = &Catalog{project: s}, &Tags{s}, &Publisher{s}
 	s.watch = newRecordWatch(s)
 	return s
 }
@@ -94,11 +111,11 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 			conn.Close()
 		}
 	}()
-	streamOf := func(subject string) string { return s.resolveStream(schema.StreamOf(subject)) }
+	streamOf := func(subject string) string { return s.Streams.resolveStream(schema.StreamOf(subject)) }
 	if s.Account, err = jsclient.Open(conn, streamOf, schema.OwnSubject); err != nil {
 		return err
 	}
-	s.Account.Present, s.Account.Calls.Published = s.resolveStream, s.chargeWrite
+	s.Account.Present, s.Account.Calls.Published = s.Streams.resolveStream, s.chargeWrite
 	if s.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(jsclient.AttemptFor)); err != nil {
 		return err
 	}

@@ -102,7 +102,7 @@ func (p *Publisher) storeIndependent(ctx context.Context, q *Queue, now, later [
 
 // useFor is Use, and also makes only the current stream accept the messages, and identifies those that repeat a restored message.
 func (p *Publisher) useFor(ctx context.Context, q *Queue, out []*flight) (done func(), err error) {
-	done, err = p.project.Use(ctx, q.Ref.Queue)
+	done, err = p.project.Streams.Use(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func (p *Publisher) useFor(ctx context.Context, q *Queue, out []*flight) (done f
 			done()
 			return nil, err
 		}
-		p.project.expectCurrentStream(q.Ref.Queue, o.Message)
+		p.project.Streams.expectCurrentStream(q.Ref.Queue, o.Message)
 	}
 	return done, nil
 }
@@ -122,7 +122,7 @@ func (p *Publisher) retrySend(ctx context.Context, q *Queue, attempt func(contex
 		err := attempt(ctx)
 		if errors.Is(err, nats.ErrNoResponders) {
 			// Either the queue was deleted or its stream has no leader.
-			if err := p.project.CheckExists(ctx, q.Ref.Queue); err != nil {
+			if err := p.project.Streams.CheckExists(ctx, q.Ref.Queue); err != nil {
 				return err
 			}
 		}

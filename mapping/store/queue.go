@@ -56,7 +56,7 @@ func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) 
 		return q, nil
 	}
 	domain.NotifyStreamWait(ctx)
-	found, _, err := s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: id})
+	found, _, err := s.Catalog.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: id})
 	if err != nil {
 		return nil, err
 	}
@@ -296,7 +296,7 @@ func (s *Project) CachedQueue(ctx context.Context, ref domain.QueueRef) (*Queue,
 
 // ExistingQueue returns the queue after confirming with JetStream that it exists. It does not resume a hibernating queue.
 func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
-	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
+	if _, err := s.Streams.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)
 	}
 	return s.Queue(ctx, ref.Queue)
@@ -304,7 +304,7 @@ func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queu
 
 // ActiveQueue is ExistingQueue, but resumes a hibernating queue.
 func (s *Project) ActiveQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
-	if err := s.CheckExists(ctx, ref.Queue); err != nil {
+	if err := s.Streams.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
 	}
 	return s.Queue(ctx, ref.Queue)

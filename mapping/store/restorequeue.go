@@ -62,7 +62,7 @@ func (s *Project) DiscardRestore(ctx context.Context, name string, id domain.Que
 // DeleteUnpublished deletes the data of a queue whose restore was abandoned before the queue became visible.
 func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) error {
 	return errors.Join(
-		s.RemoveStreams(ctx, id, math.MaxUint32),
+		s.Streams.RemoveStreams(ctx, id, math.MaxUint32),
 		s.Account.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(id), 0),
 		s.Account.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(id), 0),
 		s.Account.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(id), 0),
@@ -73,10 +73,10 @@ func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) erro
 
 // PublishRestore makes the queue visible with record r, unless its name is taken or a restore has started since MarkRestore's revision.
 func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *schema.Record, revision uint64) error {
-	if err := s.CheckNoStreamHas(ctx, name); err != nil {
+	if err := s.Catalog.CheckNoStreamHas(ctx, name); err != nil {
 		return err
 	}
-	return s.claimName(ctx, name, id, func(claim write) error {
+	return s.Catalog.claimName(ctx, name, id, func(claim write) error {
 		_, marker, err := s.Records.Get(ctx, schema.RestoringKey(name))
 		if err != nil {
 			return err

@@ -15,14 +15,14 @@ import (
 
 // ApplyRetention gives the queue's stream the retention in its record. Another node may concurrently write a stale value, so it rereads
 // both until they agree.
-func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
+func (s *Streams) ApplyRetention(ctx context.Context, q *Queue) error {
 	for range retentionTries {
-		r, err := s.FreshRecord(ctx, q)
+		r, err := s.project.FreshRecord(ctx, q)
 		if err != nil {
 			return err
 		}
 		want, changed := r.Attributes.KeptFor()
-		if err := s.RetainExistingDeadLetters(ctx, q.Ref.Queue, want); err != nil {
+		if err := s.project.RetainExistingDeadLetters(ctx, q.Ref.Queue, want); err != nil {
 			return err
 		}
 		if !changed || r.Stream.Hibernated() {
@@ -74,12 +74,12 @@ func (s *Project) lengthenDeadStore(ctx context.Context) error {
 		return err
 	}
 	info.Config.MaxAge = domain.MaxRetention
-	return s.UpdateStream(ctx, info.Config)
+	return s.Streams.UpdateStream(ctx, info.Config)
 }
 
-func (s *Project) UpdateStream(ctx context.Context, c jetstream.StreamConfig) error {
+func (s *Streams) UpdateStream(ctx context.Context, c jetstream.StreamConfig) error {
 	return jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
-		_, err := s.JS.UpdateStream(ctx, c)
+		_, err := s.project.JS.UpdateStream(ctx, c)
 		return err
 	})
 }
@@ -99,12 +99,12 @@ const (
 )
 
 // forceExpiry makes the server delete messages that have outlived their retention, and reports whether it has done so.
-func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jetstream.StreamInfo) bool {
+func (s *Streams) forceExpiry(ctx context.Context, id domain.QueueID, info *jetstream.StreamInfo) bool {
 	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
 		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
 		return false
 	}
-	q, known := s.KnownQueue(id)
+	q, known := s.project.KnownQueue(id)
 	if !known {
 		return false
 	}

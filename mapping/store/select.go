@@ -11,12 +11,12 @@ import (
 
 // Select returns the first queues by name that wanted accepts, at most limit of them. Their message counts include removed
 // messages. A queue's name never changes, so Select caches the names, and reads only new queues and those that it returns.
-func (s *Project) Select(ctx context.Context, limit int, wanted func(id domain.QueueID, name string) bool) (selected []Listed, err error) {
-	all, err := s.readCatalog(ctx)
+func (c *Catalog) Select(ctx context.Context, limit int, wanted func(id domain.QueueID, name string) bool) (selected []Listed, err error) {
+	all, err := c.readCatalog(ctx)
 	if err != nil {
 		return nil, ToError(err)
 	}
-	names, err := s.namesOf(ctx, all)
+	names, err := c.namesOf(ctx, all)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (s *Project) Select(ctx context.Context, limit int, wanted func(id domain.Q
 	slices.SortFunc(candidates, func(a, b domain.QueueID) int { return strings.Compare(names[a], names[b]) })
 	for len(candidates) > 0 && len(selected) < limit { // a candidate may have been deleted
 		n := min(len(candidates), limit-len(selected))
-		some, err := s.describeSome(ctx, all, candidates[:n])
+		some, err := c.describeSome(ctx, all, candidates[:n])
 		if err != nil {
 			return nil, err
 		}
@@ -48,12 +48,12 @@ type catalogEntry struct {
 }
 
 // readCatalog needs two requests, whatever the number of queues.
-func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
-	streams, err := s.Account.Names(ctx, schema.QueuePrefixSubject)
+func (c *Catalog) readCatalog(ctx context.Context) (catalog, error) {
+	streams, err := c.project.Account.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
 		return nil, err
 	}
-	hibernated, err := s.Hibernated(ctx) // read after the stream names, to include queues that hibernate meanwhile
+	hibernated, err := c.Hibernated(ctx) // read after the stream names, to include queues that hibernate meanwhile
 	all := make(catalog, len(streams)+len(hibernated))
 	for _, id := range hibernated {
 		all[id] = catalogEntry{hibernated: true}
@@ -67,10 +67,10 @@ func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
 }
 
 // namesOf returns the names of the catalog's queues, and caches them in place of the previous ones.
-func (s *Project) namesOf(ctx context.Context, all catalog) (map[domain.QueueID]string, error) {
+func (c *Catalog) namesOf(ctx context.Context, all catalog) (map[domain.QueueID]string, error) {
 	names := make(map[domain.QueueID]string, len(all))
 	var cached map[domain.QueueID]string
-	if last := s.listedNames.Load(); last != nil {
+	if last := c.listedNames.Load(); last != nil {
 		cached = *last
 	}
 	var unknown []domain.QueueID
@@ -81,19 +81,19 @@ func (s *Project) namesOf(ctx context.Context, all catalog) (map[domain.QueueID]
 			unknown = append(unknown, id)
 		}
 	}
-	found, err := s.describeSome(ctx, all, unknown)
+	found, err := c.describeSome(ctx, all, unknown)
 	if err != nil {
 		return nil, err
 	}
 	for _, q := range found {
 		names[q.Ref.Queue] = q.Name
 	}
-	s.listedNames.Store(&names)
+	c.listedNames.Store(&names)
 	return names, nil
 }
 
 // describeSome reads the queues with the given IDs, and omits those that do not exist.
-func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.QueueID) ([]Listed, error) {
+func (c *Catalog) describeSome(ctx context.Context, all catalog, ids []domain.QueueID) ([]Listed, error) {
 	var streams []string
 	var hibernated []domain.QueueID
 	for _, id := range ids {
@@ -101,7 +101,7 @@ func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.Qu
 			hibernated = append(hibernated, id)
 		}
 	}
-	infos, err := s.Account.Infos(ctx, streams)
+	infos, err := c.project.Account.Infos(ctx, streams)
 	if err != nil {
 		return nil, ToError(err)
 	}
@@ -111,5 +111,5 @@ func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.Qu
 			hibernated = append(hibernated, id)
 		}
 	}
-	return s.describe(ctx, streams, infos, hibernated)
+	return c.describe(ctx, streams, infos, hibernated)
 }

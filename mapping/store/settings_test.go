@@ -36,7 +36,7 @@ func setAttributes(t *testing.T, s *Project, q *Queue, policy, delay string) *sc
 
 func TestSendsUseTheLastKnownSettingsWhileRecordsAreUnreadable(t *testing.T) {
 	s, q := openWithPolicy(t)
-	done, err := s.Use(t.Context(), q.Ref.Queue) // the first send through a node changes the record
+	done, err := s.Streams.Use(t.Context(), q.Ref.Queue) // the first send through a node changes the record
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,32 +71,32 @@ func (t *tagCounts) put(c tagCount) {
 }
 
 // CountTagged counts the messages from a sequence on that match the tag filter of g.
-func (s *Project) CountTagged(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
+func (t *Tags) CountTagged(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if from <= 1 {
-		return s.countAtServer(ctx, q, g, from)
+		return t.countAtServer(ctx, q, g, from)
 	}
-	return s.countCached(ctx, q, g, from, cheapCount)
+	return t.countCached(ctx, q, g, from, cheapCount)
 }
 
-func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, from, cheapBytes uint64) (uint64, error) {
-	info, err := s.PresentInfo(ctx, q.Ref.Queue)
+func (t *Tags) countCached(ctx context.Context, q *Queue, g schema.Group, from, cheapBytes uint64) (uint64, error) {
+	info, err := t.project.Streams.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return 0, err
 	}
 	state := info.State
 	cheap := cheapBytes / max(1, state.Bytes/max(1, state.Msgs)) // cheapBytes converted to a number of average-sized messages
 	if from <= state.FirstSeq+cheap || from+cheap > state.LastSeq {
-		return s.countAtServer(ctx, q, g, from)
+		return t.countAtServer(ctx, q, g, from)
 	}
 	c := tagCount{filter: g, from: from, end: state.LastSeq + 1}
 	old, ok := q.tagSets.counts.near(c, state.FirstSeq, cheap)
 	// Reuse an inexact cached count only while new messages keep arriving. Once sends have stopped, count again.
 	if ok = ok && (old.exact || old.end < c.end); ok {
 		c.exact = old.exact
-		c.n, ok = s.updateCount(ctx, q, old, c)
+		c.n, ok = t.updateCount(ctx, q, old, c)
 	}
 	if !ok {
-		if c.n, c.exact, err = s.recount(ctx, q, c, state); err != nil {
+		if c.n, c.exact, err = t.recount(ctx, q, c, state); err != nil {
 			return 0, err
 		}
 	}
@@ -105,29 +105,29 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, fro
 }
 
 // recount has JetStream count c, given the stream's state before. exact means that no message was sent shortly before or meanwhile.
-func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
+func (t *Tags) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
 	idle := time.Since(before.LastTime) > replicaLag
-	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
+	if n, err = t.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
 		return n, false, err
 	}
-	after, err := s.PresentInfo(ctx, q.Ref.Queue)
+	after, err := t.project.Streams.PresentInfo(ctx, q.Ref.Queue)
 	return n, after.State.LastSeq == before.LastSeq, err
 }
 
 // updateCount computes c from the cached count old. It returns false if a read fails.
-func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
-	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
-	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
-	passed, ok3 := s.countByReading(ctx, q, c.filter, old.from, c.from)
+func (t *Tags) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
+	sent, ok1 := t.countByReading(ctx, q, c.filter, old.end, c.end)
+	rewound, ok2 := t.countByReading(ctx, q, c.filter, c.from, old.from)
+	passed, ok3 := t.countByReading(ctx, q, c.filter, old.from, c.from)
 	total := old.n + sent + rewound
 	return total - min(passed, total), ok1 && ok2 && ok3
 }
 
 // countByReading counts the matching messages in [from, end), or returns false if one cannot be read. It filters locally, because a
 // filtered read makes JetStream do an expensive count.
-func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, from, end uint64) (n uint64, ok bool) {
+func (t *Tags) countByReading(ctx context.Context, q *Queue, g schema.Group, from, end uint64) (n uint64, ok bool) {
 	for from < end {
-		got, err := s.Account.ScanToEnd(ctx, schema.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
+		got, err := t.project.Account.ScanToEnd(ctx, schema.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
 		if err != nil || len(got) == 0 {
 			return 0, false
 		}
@@ -146,9 +146,9 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, 
 
 // countAtServer is CountTagged without the cache. The subject filters for "all of these tags" are disjoint, so their counts are added.
 // Those for different tags overlap, so "any of these tags" is computed by inclusion-exclusion.
-func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
+func (t *Tags) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if g.Match == domain.AllTags {
-		return s.countAll(ctx, q, g.MessageTags, from)
+		return t.countAll(ctx, q, g.MessageTags, from)
 	}
 	var total int64
 	for set := uint(1); set < 1<<len(g.MessageTags); set++ {
@@ -158,7 +158,7 @@ func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, f
 				tags = append(tags, l)
 			}
 		}
-		n, err := s.countAll(ctx, q, tags, from)
+		n, err := t.countAll(ctx, q, tags, from)
 		if err != nil {
 			return 0, err
 		}
@@ -171,9 +171,9 @@ func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, f
 	return uint64(max(total, 0)), nil
 }
 
-func (s *Project) countAll(ctx context.Context, q *Queue, tags []string, from uint64) (total uint64, err error) {
+func (t *Tags) countAll(ctx context.Context, q *Queue, tags []string, from uint64) (total uint64, err error) {
 	for _, filter := range schema.TagSubjects(q.Ref.Queue, tags) {
-		n, err := s.Account.CountToEnd(ctx, schema.StreamName(q.Ref.Queue), filter, from)
+		n, err := t.project.Account.CountToEnd(ctx, schema.StreamName(q.Ref.Queue), filter, from)
 		if err != nil {
 			return 0, err
 		}

@@ -29,7 +29,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	// count returns the result and the bytes that the node received for it.
 	count := func(from uint64) (n, received uint64) {
 		before := s.Account.Conn.Stats().InBytes
-		n, err := s.countCached(t.Context(), q, schema.Group{MessageTags: []string{"red"}, Match: domain.AllTags}, from, 12_000)
+		n, err := s.Tags.countCached(t.Context(), q, schema.Group{MessageTags: []string{"red"}, Match: domain.AllTags}, from, 12_000)
 		if err != nil {
 			t.Fatal(err)
 		}

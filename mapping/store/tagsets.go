@@ -41,7 +41,7 @@ func (l *tagSets) drop() {
 }
 
 // admitTagSet fails if subject is a new tag set beyond schema.MaxTagSets. The subjects of pending messages count too.
-func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
+func (t *Tags) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
 	end := time.Now().Add(jsclient.FailoverTimeout) // start the timeout before waiting for the lock; earlier lock holders time out sooner
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
@@ -59,21 +59,21 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
 	known := setOf(pending)
-	if err := s.addStoredSubjects(ctx, q, known); err != nil {
+	if err := t.addStoredSubjects(ctx, q, known); err != nil {
 		return err
 	}
 	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= schema.MaxTagSets }
 	stored := len(known)
-	if err := s.addDelayedSubjects(ctx, q, known); err != nil {
+	if err := t.addDelayedSubjects(ctx, q, known); err != nil {
 		return err
 	}
 	if full() && stored < schema.MaxTagSets {
 		// The registered combinations outlive their delayed messages, so count the messages. Read the queue last, because they move there.
 		known = setOf(pending)
-		if err := s.scanDelayedSubjects(ctx, q, known, schema.MaxTagSets); err != nil {
+		if err := t.scanDelayedSubjects(ctx, q, known, schema.MaxTagSets); err != nil {
 			return err
 		}
-		if err := s.addStoredSubjects(ctx, q, known); err != nil {
+		if err := t.addStoredSubjects(ctx, q, known); err != nil {
 			return err
 		}
 	}
@@ -86,9 +86,9 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 }
 
 // addStoredSubjects adds the subjects of the messages in q's stream to the given set.
-func (s *Project) addStoredSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
+func (t *Tags) addStoredSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
 	request := jsclient.JSON(map[string]string{"subjects_filter": schema.QueueSubjects(q.Ref.Queue)})
-	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
+	info, err := t.project.Streams.StreamInfo(ctx, q.Ref.Queue, request)
 	if err != nil {
 		return ToError(err)
 	}
