@@ -1,12 +1,10 @@
 package rest
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"math"
 	"net/http"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -42,15 +40,11 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 	if err := a.checkForSQS(c, req); err != nil {
 		return err
 	}
-	if err := a.deduplicate(c, req, key); err != nil {
+	send := domain.Send{Messages: req.messages, Key: key}
+	if err := a.svc.Deduplicate(c, &send, req.keys); err != nil {
 		return err
 	}
-	if req.sourceIDs > 0 {
-		if err := a.svc.CheckOrigins(c, req.messages); err != nil {
-			return err
-		}
-	}
-	sent, err := a.svc.Send(c, domain.Send{Messages: req.messages, Key: key, InOrder: len(req.deduplicationIDs) > 0, Strict: req.sourceIDs > 0})
+	sent, err := a.svc.Send(c, send)
 	if err != nil {
 		return err
 	}
@@ -63,44 +57,18 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 
 // checkForSQS rejects an empty body or an invalid attribute for a topic or an SQS queue, whose clients do not expect them.
 func (a *Adapter) checkForSQS(c *middleware.Call, req sendRequest) error {
-	i := slices.IndexFunc(req.messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
-	if i < 0 && req.notSQS == nil {
+	if req.emptyBody == 0 && req.notSQS == nil {
 		return nil
 	}
 	q, sqsGroup, err := a.Broker.SQSQueue(c.Context(), c.Queue)
-	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.IsSQS(q) {
+	hasAWSClients := sqsGroup != "" || q.IsTopic() || sqsqueue.IsSQS(q)
+	if err != nil || !hasAWSClients {
 		return err
 	}
 	if invalid, ok := errors.AsType[*awserr.Error](req.notSQS); ok {
 		return errcode.Errorf(errcode.BadFields, "SQS queues and topics do not accept this attribute: %.400s", invalid.Message)
 	}
-	return errcode.Errorf(errcode.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", i+1)
-}
-
-// deduplicate makes the deduplication IDs of a request, if it has any, take effect as those of SQS and SNS do.
-func (a *Adapter) deduplicate(c *middleware.Call, req sendRequest, key string) error {
-	switch {
-	case len(req.deduplicationIDs) == 0:
-		return nil
-	case req.sourceIDs > 0 && (req.sourceIDs < len(req.messages) || key != ""):
-		return errcode.Errorf(errcode.BadFields, "source_id requires that all messages of a request have one, and that it has no Idempotency-Key")
-	case len(req.deduplicationIDs) < len(req.messages):
-		return errcode.Errorf(errcode.BadFields, "either all messages of a request have a deduplication_id, or none")
-	case key != "":
-		return errcode.Errorf(errcode.BadFields, "deduplication_id cannot be combined with an Idempotency-Key")
-	}
-	q, _, err := a.Broker.SQSQueue(c.Context(), c.Queue)
-	if err != nil {
-		return err
-	}
-	if q.Mode != domain.FIFO && req.sourceIDs == 0 {
-		return errcode.Errorf(errcode.BadFields, "deduplication_id requires a FIFO queue; use the Idempotency-Key header")
-	}
-	for i, id := range req.deduplicationIDs {
-		m := &req.messages[i]
-		m.Once = service.DeduplicationKey(q, sqsqueue.Content{DeduplicationID: id, GroupID: m.GroupKey})
-	}
-	return nil
+	return errcode.Errorf(errcode.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", req.emptyBody)
 }
 
 // newSendResult has one element for each message, in order.
@@ -117,11 +85,11 @@ func newSendResult(sent []domain.Sent, ids bool) api.SendResult {
 }
 
 type sendRequest struct {
-	messages         []domain.Message
-	returnIDs        bool
-	deduplicationIDs []string // of the messages that have one
-	sourceIDs        int      // how many of those are source IDs
-	notSQS           error    // the first attribute that SQS would reject
+	messages  []domain.Message
+	returnIDs bool
+	keys      []service.MessageKey // of the messages that have one
+	emptyBody int                  // the number of the first message whose body is the empty string, counted from 1; 0 if there is none
+	notSQS    error                // the first attribute that SQS would reject
 }
 
 // parseSend copies bodies and attributes byte for byte, which preserves very large numbers, duplicate fields and whitespace.
@@ -159,18 +127,21 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 	case len(req.Messages) == 0 || len(req.Messages) > limit:
 		return sendRequest{}, errcode.Errorf(errcode.BadRequest, "messages must have 1 to %d elements", limit)
 	}
-	var ids []string
-	var notSQS error
-	sourceIDs := 0
-	messages, err := decode.Each("messages", req.Messages, func(in api.NewMessage) (domain.Message, error) {
+	parsed := sendRequest{returnIDs: api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID))}
+	number := 0
+	parsed.messages, err = decode.Each("messages", req.Messages, func(in api.NewMessage) (domain.Message, error) {
 		m, err := parseMessage(in)
 		if err != nil {
 			return m, err
 		}
+		number++
+		if parsed.emptyBody == 0 && string(in.Body) == `""` {
+			parsed.emptyBody = number
+		}
 		if in.DeduplicationID != nil {
-			ids = append(ids, *in.DeduplicationID)
+			parsed.keys = append(parsed.keys, service.MessageKey{ID: *in.DeduplicationID})
 		} else if in.SourceID != nil {
-			ids, sourceIDs = append(ids, " "+*in.SourceID), sourceIDs+1 // no deduplication ID has a space
+			parsed.keys = append(parsed.keys, service.MessageKey{ID: *in.SourceID, FromSource: true})
 		}
 		if check == nil {
 			return m, nil
@@ -178,11 +149,11 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 		if in.Attributes != nil {
 			var invalid error
 			invalid, err = sqsqueue.CheckAttributes(in.Attributes)
-			notSQS = cmp.Or(notSQS, invalid)
+			parsed.notSQS = cmp.Or(parsed.notSQS, invalid)
 		}
 		return m, cmp.Or(err, check(m, in))
 	})
-	return sendRequest{messages, api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID)), ids, sourceIDs, notSQS}, err
+	return parsed, err
 }
 
 // parseMessage validates one message. Some clients send a delay with a fraction, which is truncated.

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"dms/facade/middleware"
-	"dms/facade/service/snstopic"
-	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
 	"dms/tenancy"
@@ -47,15 +45,6 @@ func (s *Service) Send(c *middleware.Call, req domain.Send) ([]domain.Sent, erro
 		c.Writer.Header().Del("Retry-After")
 	}
 	return sent, err
-}
-
-// DeduplicationKey returns the domain.Message.Once of a message for a FIFO queue or topic.
-func DeduplicationKey(q domain.Queue, c sqsqueue.Content) string {
-	key := q.SQS[domain.SQSForgot] + " " + c.DeduplicationID
-	if q.SQS[domain.SQSOnceOfGroup] != "" || q.IsTopic() && snstopic.TopicOf(q.NewQueue).DeduplicatesPerGroup() {
-		key += " " + c.GroupID
-	}
-	return key
 }
 
 // CheckSettings calls accepts with the cached settings of c.Queue. If it rejects anything, it calls it again with the current
