@@ -43,7 +43,7 @@ var backgroundSites = []panicSite{
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
 	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "m.Store.ID", ""},
 	{"memory-scan", "mapping/coordinator/memory.go", "	m.Store.TrimCaches()\n", "m.Store.ID", ""},
-	{"hibernation", "mapping/hibernate.go", "	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
+	{"hibernation", "mapping/hibernate.go", "	info, hibernated, err := s.store.Streams.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
 	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.store.ID", ""},
 	{"response", "deploy/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }

@@ -28,7 +28,7 @@ func queueFaults() []fault {
 		want:  "fitted in 6 MiB",
 	}, {
 		name:  "a full cluster is taken for a transient error",
-		patch: insert("mapping/store/createstream.go", "return s.Host.Coordinators.AwaitRoom(", "return errcode.Wrap(errcode.Unavailable, errNoPeers)"),
+		patch: insert("mapping/store/createstream.go", "return s.project.Host.Coordinators.AwaitRoom(", "return errcode.Wrap(errcode.Unavailable, errNoPeers)"),
 		test:  "TestFullClusterRejectsNewQueues",
 		want:  "want a quota error",
 	}}
