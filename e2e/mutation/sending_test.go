@@ -3,7 +3,7 @@ package mutation
 func sendingFaults() []fault {
 	return []fault{{
 		name:  "a send to a stream without a leader is confirmed",
-		patch: insert("mapping/store/publish.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.IsTransient(err) { return nil }"),
+		patch: insert("mapping/store/publish.go", "if errors.Is(err, nats.ErrNoResponders) {", "if Has(ToError(err), errcode.Unavailable) { return nil }"),
 		test:  "TestSendsSurviveLeaderChanges",
 		want:  "of 200 messages arrived",
 		flags: untilFailure,
