@@ -45,6 +45,9 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	if fill(b); stored != 31 {
 		t.Errorf("%d messages of 200 kB fitted in 6 MiB with a node down", stored)
 	}
+	if fill(newBrokerOf(t, own, p, 0, 1)); stored != 31 { // it has sent nothing itself, so it knows only the reported usage
+		t.Errorf("%d messages of 200 kB fitted in 6 MiB through another broker", stored)
+	}
 	own.Restart(t, down)
 	if fill(newBrokerOf(t, own, p, down, 1)); stored > 31 {
 		t.Errorf("%d messages of 200 kB fitted in 6 MiB once the node was back", stored)
