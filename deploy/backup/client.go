@@ -88,9 +88,6 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		return response, err
 	}
 	defer response.Body.Close() //nolint:errcheck // it is of no use any more
-	if response.StatusCode == http.StatusUnauthorized && response.Header.Get(protocolHeader) != protocol {
-		return nil, fmt.Errorf("%w: the dms program has version %s, and the node has 0.7.0 or earlier; %s", errRejected, c.Credential.version, useSameVersion)
-	}
 	var why struct {
 		Message string `json:"detail"`
 	}

@@ -28,8 +28,7 @@ const (
 	scheme = "DMS-Backup "
 	// goodFor is the lifetime of a credential, and the largest accepted clock difference.
 	goodFor = 2 * time.Minute
-	// protocolHeader is on every response of a node. Nodes before 0.8.0 send a lower number or none, and reject the credential.
-	// Programs before 0.8.0 show the text of a rejection only if the header is present.
+	// protocolHeader is on every response of a node. Programs up to 0.8.0 show the text of a rejection only if it is present.
 	protocolHeader, protocol = "Dms-Backup-Protocol", "3"
 	timeSize                 = 8
 	bodyKeySize              = 32
@@ -61,8 +60,6 @@ func (c *Credential) sign(r *http.Request) {
 	r.Header.Set("Authorization", scheme+base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, content, signed(r))))
 }
 
-const useSameVersion = "use the dms program of the nodes' version"
-
 var errCredential = errors.New("the request is not signed with the keys of this cluster")
 
 // check authenticates a request and returns the credential's unique ID. From then on the body yields only authenticated bytes.
@@ -80,8 +77,10 @@ func (c *Credential) check(r *http.Request) (id string, err error) {
 	if err != nil || len(content) < timeSize {
 		return "", errCredential
 	}
-	if version := string(content[min(timeSize+bodyKeySize, len(content)):]); version != c.version {
-		return "", fmt.Errorf("the dms program has version %s, and the node has %s; %s", cmp.Or(version, "0.7.0 or earlier"), c.version, useSameVersion)
+	version := string(content[min(timeSize+bodyKeySize, len(content)):])
+	if version != c.version {
+		return "", fmt.Errorf("the dms program has version %s, and the node has %s; use the dms program of the nodes' version",
+			cmp.Or(version, "unknown"), c.version)
 	}
 	if off := time.Since(time.Unix(int64(binary.BigEndian.Uint64(content)), 0)).Abs(); off > goodFor {
 		return "", fmt.Errorf("the clocks of client and node differ by %s; at most %s is allowed", off.Round(time.Second), goodFor)

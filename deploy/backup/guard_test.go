@@ -64,7 +64,7 @@ func TestANodeRejectsAProgramOfAnotherVersion(t *testing.T) {
 	dir := backupstore.Dir(t.TempDir())
 	index, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
-	for version, named := range map[string]string{"": "0.7.0 or earlier", "9.0.0": "9.0.0"} {
+	for version, named := range map[string]string{"": "unknown", "9.0.0": "9.0.0"} {
 		other := backup.WithVersion(*client, version)
 		_, err := other.Take(t.Context(), backupstore.Dir(t.TempDir()), "1", nil)
 		contains(t, fmt.Sprint(err), "program has version "+named, "node has "+deploy.Build().Version)
@@ -73,15 +73,4 @@ func TestANodeRejectsAProgramOfAnotherVersion(t *testing.T) {
 	if _, restored := s.restored.Load(queue); restored {
 		t.Error("a stream was restored")
 	}
-}
-
-func TestAnOlderNodeIsReportedAsSuch(t *testing.T) {
-	client, _ := serve(t, &service{n: 10}, func(http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Dms-Backup-Protocol", "2")
-			w.WriteHeader(http.StatusUnauthorized)
-		})
-	})
-	_, err := client.Take(t.Context(), backupstore.Dir(t.TempDir()), "1", nil)
-	contains(t, fmt.Sprint(err), "node has 0.7.0 or earlier")
 }

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/membership"
 	"dms/deploy/node/task"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/registry"
@@ -106,21 +105,10 @@ func (h *StartHold) ask(ctx context.Context, peers map[string]startState) (silen
 			peers[name] = parts[0]
 		}
 	}
-	missing := slices.DeleteFunc(r.Missing, func(name string) bool { _, known := peers[name]; return known })
-	if len(missing) == 0 {
-		return 0, nil
-	}
-	// Version 0.7.0 does not serve the topic, but reports its version once it runs.
-	versions, err := membership.Versions(ctx, h.Nodes, missing, startTopic.Timeout)
-	for _, name := range missing {
-		if versions[name] == withoutStartHeld {
-			peers[name] = startState{Running: true}
-		} else {
+	for _, name := range r.Missing {
+		if _, known := peers[name]; !known {
 			silent++
 		}
 	}
-	return silent, err
+	return silent, nil
 }
-
-// withoutStartHeld is the only release without the setting that may run beside this one.
-const withoutStartHeld = "0.7.0"

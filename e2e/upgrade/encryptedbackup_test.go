@@ -40,7 +40,7 @@ func TestAFollowerEncryptsTheLocationOfPlainBackups(t *testing.T) {
 	c.send(orders, "", "before")
 	followUntil(old, "not encrypted")
 	c.send(orders, "", "after")
-	followUntil(present, "the node has 0.7.0 or earlier")
+	followUntil(present, "not signed with the keys of this cluster") // 0.7.0 rejects a credential that names a version
 	must(t, p.Stop(t.Context()))
 	p = startDev(t, present, folder)
 	if out, err := exec.CommandContext(t.Context(), old, follow()...).CombinedOutput(); err == nil || !strings.Contains(string(out), useSameVersion) {

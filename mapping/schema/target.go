@@ -49,9 +49,9 @@ func (d *Destination) set(to domain.Destination) {
 
 // Routing returns a deep copy of the group's filter, target and delivery policy.
 //
-// Releases up to 0.7.0 also store a pause and a concurrency in the target, even while they run beside this one. Both become part of
-// the policy here, and SetRouting stores them there. A target in another project is always stored as paused, because 0.7.0 would
-// find no such queue and discard the messages.
+// Releases up to 0.7.0 stored a pause and a concurrency in the target. Both become part of the policy here, and SetRouting stores
+// them there. A target in another project is always stored as paused: a cluster can be rolled back through 0.8.0 to 0.7.0, which
+// would find no such queue and discard the messages.
 func (g *Group) Routing() domain.Routing {
 	r := domain.Routing{Filter: g.Filter, Delivery: g.Delivery.policy()}
 	if t := g.Target; t != nil {

@@ -24,7 +24,8 @@ type record struct {
 	Created   time.Time `json:"created"`
 	Request   string    `json:"request,omitempty"` // digest of the request that created the project, if that can be retried
 
-	// Delivery is always written as true. Without it, a node of 0.7.0 would not reseal the secrets of HTTP targets.
+	// Delivery is always written as true. A cluster can be rolled back through 0.8.0 to 0.7.0, which would otherwise not reseal
+	// the secrets of HTTP targets.
 	Delivery bool `json:"delivery,omitempty"`
 
 	// These are the fields of Status. They require data format 7, because earlier versions would ignore them.
