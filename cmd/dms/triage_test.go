@@ -58,7 +58,7 @@ func testSQSTriage(t *testing.T, _ string) {
 	succeeds(t, "queue_name: jobs.fifo", "message show dlq.fifo 1")
 	succeeds(t, "0 messages", "queue purge dlq.fifo --dead --filter", "body == 'fine'")
 	succeeds(t, "1 of 1 would be moved", "message redrive dlq.fifo sqs --dry-run")
-	succeeds(t, "1 of 1 moved", "queue redrive dlq.fifo")
+	succeeds(t, "1 of 1 moved", "message redrive dlq.fifo --to queue")
 	succeeds(t, "poison", "message consume --ack --wait 60s --max 2 jobs.fifo sqs")
 	eventuallyMatches(t, `\nsqs +\S+ +\S+ +- +0 .* 3 +-\n`, "group", "list", "jobs.fifo") // one was dead-lettered, and two were acknowledged
 

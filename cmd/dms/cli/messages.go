@@ -21,7 +21,7 @@ const (
 
 func newMessage() *cobra.Command {
 	return Family("message", "Send, browse, consume and redrive messages",
-		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive("group"),
+		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive(),
 		newMatch(), newCauses(), newCancel(), newSkip(), newDeadLetter(),
 		newMessageImport(), newMessageExport(),
 		newSettle("ack", "Acknowledge messages by receipt handle", "success"),

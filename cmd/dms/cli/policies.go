@@ -114,7 +114,7 @@ func newListPolicies() *cobra.Command {
 	}, "dms policy list")
 	cmd.Long = `List the queues and topics that have an access policy, with what it denies, what it
 grants to other projects, and the statements that have no effect. The command evaluates
-the policies itself, so it also shows what an upgrade from 0.7.0 will enforce.`
+the policies itself, so you can run it before you upgrade the nodes.`
 	return cmd
 }
 

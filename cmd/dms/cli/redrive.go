@@ -14,8 +14,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// newRedrive returns the command with a default for --to.
-func newRedrive(to string) *cobra.Command {
+func newRedrive() *cobra.Command {
 	var r api.Redrive
 	var search client.Search
 	var ids chosenIDs
@@ -66,7 +65,7 @@ A group's dead letters include its messages in its dead-letter queue. Without GR
 QUEUE must be a dead-letter queue. The command then covers all that "dms message list
 --dead" shows, and each dead letter returns to where it failed.
 Messages that were sent to a dead-letter queue directly are moved only with --all.`
-	cmd.Flags().StringVar(&r.Target, "to", to, `target: "group" (where they failed), "queue" (all groups of that queue) or another queue's name`)
+	cmd.Flags().StringVar(&r.Target, "to", "group", `target: "group" (where they failed), "queue" (all groups of that queue) or another queue's name`)
 	cmd.Flags().IntVar(&r.Rate, "rate", 0, "maximum messages per second; 0 is unlimited")
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "count the dead letters without moving them")
 	cmd.Flags().BoolVar(&r.All, "all", false, "also move the messages of a dead-letter queue that have not failed; requires --to QUEUE")
@@ -82,13 +81,6 @@ func (s *session) countRedriven(queue string, dryRun api.Redrive) (n int64, _ er
 		n += job.Moved + job.Failed
 	}
 	return n, err
-}
-
-// newRedriveQueue returns the former command for dead-letter queues.
-func newRedriveQueue() *cobra.Command {
-	cmd := newRedrive("queue")
-	cmd.Hidden, cmd.Short, cmd.Long, cmd.Example = true, `Run "dms message redrive --to queue"`, "", Example("dms queue redrive orders-dlq")
-	return cmd
 }
 
 // onDeadLetters runs a command whose arguments are a queue and optionally a group. run gets their IDs.
