@@ -11,6 +11,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/audit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -28,16 +29,26 @@ func wantEachOnce(t *testing.T, tr *Trail, project tenancy.ProjectID, n int) {
 }
 
 func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
-	for name, batches := range map[string]bool{"a new stream": true, "a stream of 0.2.0": false} {
+	for name, batches := range map[string]bool{"a new stream": true, "the service's stream of 0.2.0": false} {
 		t.Run(name, func(t *testing.T) {
 			project, tr := newProject(t), trailOf(t, 0, nil)
+			if !batches {
+				project = audit.Service
+			}
 			config := streamConfig(DefaultKeep)
 			config.AllowAtomicPublish = batches
-			if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+			js := enginetest.JetStream(t, cluster.Conn(t, project))
+			if _, err := js.CreateStream(t.Context(), config); err != nil {
 				t.Fatal(err)
 			}
+			defer func() { // all tests share the service's account
+				if err := js.DeleteStream(t.Context(), streamName); err != nil {
+					t.Error(err)
+				}
+			}()
 			enginetest.Wait(t, func() string {
-				if held, _ := cluster.Replicas(project); len(held) < 3 {
+				held, _ := cluster.Replicas(project)
+				if len(held) < 3 {
 					return "not all members have the stream"
 				}
 				return ""
@@ -76,18 +87,17 @@ func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
 	}
 }
 
-func TestNoRecordWaitsForTheUpgradeOfAnotherTrail(t *testing.T) {
-	project, busy, other := newProject(t), trailOf(t, 0, nil), trailOf(t, 1, nil)
+func TestNoRecordWaitsForTheMigrationOfItsProject(t *testing.T) {
+	project, tr := newProject(t), trailOf(t, 0, nil)
 	config := streamConfig(DefaultKeep)
 	config.AllowAtomicPublish, config.RePublish = false, nil
-	if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+	js := enginetest.JetStream(t, cluster.Conn(t, project))
+	if _, err := js.CreateStream(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
-	busy.upgrading.Lock()
-	defer busy.upgrading.Unlock()
 	written := 0
 	write := func() (batches bool) {
-		err := busy.with(t.Context(), project, func(ctx context.Context, l *projectTrail) error {
+		err := tr.with(t.Context(), project, func(ctx context.Context, l *projectTrail) error {
 			defer func() { batches = l.batches }()
 			return l.append(ctx, &pendingRecord{record: change(written)})
 		})
@@ -97,9 +107,10 @@ func TestNoRecordWaitsForTheUpgradeOfAnotherTrail(t *testing.T) {
 		return batches
 	}
 	if write() {
-		t.Fatal("a node upgrades two streams at once")
+		t.Fatal("batches are used on a stream that does not take them")
 	}
-	if err := other.Ready(t.Context(), project); err != nil {
+	Modernize(&config)
+	if _, err := js.UpdateStream(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string {
@@ -107,9 +118,9 @@ func TestNoRecordWaitsForTheUpgradeOfAnotherTrail(t *testing.T) {
 		if write() {
 			return ""
 		}
-		return "the node has not noticed the upgrade"
+		return "the node has not noticed the migration"
 	})
-	wantEachOnce(t, busy, project, written)
+	wantEachOnce(t, tr, project, written)
 }
 
 func TestNodesThatWriteInTurnNeedNotReadTheEnd(t *testing.T) {
@@ -120,8 +131,20 @@ func TestNodesThatWriteInTurnNeedNotReadTheEnd(t *testing.T) {
 			if !announces {
 				config.RePublish = nil
 			}
-			if _, err := enginetest.JetStream(t, cluster.Conn(t, project)).CreateStream(t.Context(), config); err != nil {
+			js := enginetest.JetStream(t, cluster.Conn(t, project))
+			if _, err := js.CreateStream(t.Context(), config); err != nil {
 				t.Fatal(err)
+			}
+			if !announces { // the project is migrated after the nodes have opened its trail
+				for _, tr := range trails {
+					if err := tr.Ready(t.Context(), project); err != nil {
+						t.Fatal(err)
+					}
+				}
+				Modernize(&config)
+				if _, err := js.UpdateStream(t.Context(), config); err != nil {
+					t.Fatal(err)
+				}
 			}
 			written := 0
 			enginetest.Wait(t, func() string { // the leader may have yet to hear that a node listens

@@ -29,7 +29,7 @@ type projectTrail struct {
 
 	// The fields below belong to the goroutine that has taken the value out of lock.
 	account    *jsclient.Account // nil without a connection
-	streamMade bool              // the stream is known to exist, and waits for no upgrade
+	streamMade bool              // the stream is known to exist, and waits for no migration
 	batches    bool              // it takes several records at once
 	refreshed  time.Time         // when the latest successful read of the end began
 	writeTook  time.Duration     // the latest one that succeeded
@@ -108,7 +108,7 @@ func (l *projectTrail) open(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("find the stream: %w", err)
 	default:
-		if !l.upgrade(ctx, js, stream.CachedInfo().Config) {
+		if !l.adopt(ctx, js, stream.CachedInfo().Config) {
 			return nil // the next read of the end checks it again
 		}
 	}
@@ -116,18 +116,22 @@ func (l *projectTrail) open(ctx context.Context) error {
 	return nil
 }
 
-// upgrade enables batches and announcements on a stream of an earlier version. Both are optional, so it does not wait while
-// the node upgrades another stream: it then leaves this one unchanged and returns false.
-func (l *projectTrail) upgrade(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
-	if l.batches = c.AllowAtomicPublish; !Modernize(&c) {
+// adopt notes whether an existing stream takes batches, and reports whether its configuration is final. A stream of an earlier
+// version lacks batches and announcements, which are both optional. A project's stream gets them from the project's migration.
+// The service's own trail belongs to no project, so it gets them here.
+func (l *projectTrail) adopt(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) (final bool) {
+	l.batches = c.AllowAtomicPublish
+	outdated := Modernize(&c)
+	if !outdated {
 		return true
 	}
-	if !l.t.upgrading.TryLock() {
+	if l.project != audit.Service {
 		return false
 	}
-	defer l.t.upgrading.Unlock()
 	_, err := js.UpdateStream(ctx, c)
-	l.batches = l.batches || err == nil
+	if err == nil {
+		l.batches = true
+	}
 	return true
 }
 

@@ -54,8 +54,6 @@ type Trail struct {
 	stop context.CancelFunc
 	done chan struct{} // closed when the writing goroutine has exited
 
-	upgrading sync.Mutex // a stream of an earlier version
-
 	mu       sync.Mutex
 	projects map[tenancy.ProjectID]*projectTrail
 	pending  map[tenancy.ProjectID][]*pendingRecord
