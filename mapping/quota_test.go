@@ -39,7 +39,7 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	if own.Local().Server(down).IsClusterLeader() {
 		down = 2
 	}
-	if err := own.Local().StopServer(t.Context(), down); err != nil {
+	if err := own.StopServer(t.Context(), down); err != nil {
 		t.Fatal(err)
 	}
 	if fill(b); stored != 31 {

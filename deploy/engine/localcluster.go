@@ -130,14 +130,6 @@ func (c *LocalCluster) Kill(i int) {
 	}
 }
 
-// StopServer shuts down server i gracefully.
-func (c *LocalCluster) StopServer(ctx context.Context, i int) error {
-	if m := c.take(i); m != nil {
-		return m.Stop(ctx)
-	}
-	return nil
-}
-
 func (c *LocalCluster) take(i int) *Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -182,7 +182,7 @@ func TestGracefulStopLeaksNoGoroutines(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	m := cluster.Server(0)
-	if err := cluster.StopServer(ctx, 0); err != nil {
+	if err := cluster.take(0).Stop(ctx); err != nil {
 		t.Errorf("stop: %v", err)
 	}
 	if err := m.Stop(ctx); err != nil {
@@ -207,7 +207,7 @@ func TestCanceledStopStillShutsDown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	m := cluster.Server(0)
-	if err := cluster.StopServer(ctx, 0); !errors.Is(err, context.Canceled) {
+	if err := cluster.take(0).Stop(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want %v", err, context.Canceled)
 	}
 	if m.server.Running() {

@@ -56,7 +56,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Local().StopServer(t.Context(), spareServer); err != nil {
+	if err := cluster.StopServer(t.Context(), spareServer); err != nil {
 		t.Fatal(err)
 	}
 	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", a.durable().Stream, "msgs", "1.blk"))

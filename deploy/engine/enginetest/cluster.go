@@ -234,6 +234,12 @@ func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn 
 // Kill stops server i as if its process had crashed.
 func (c *Cluster) Kill(i int) { c.local.Kill(i) }
 
+// StopServer shuts down the running server i gracefully.
+func (c *Cluster) StopServer(ctx context.Context, i int) error {
+	defer c.local.Kill(i) // removes the stopped server from the cluster's list
+	return c.local.Server(i).Stop(ctx)
+}
+
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 	if err := c.local.Restart(i); err != nil {

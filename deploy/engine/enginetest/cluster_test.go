@@ -172,7 +172,7 @@ func TestServerRecoversFromCorruptSnapshots(t *testing.T) {
 	publish(t, js, messages)
 	c.WaitReady(t)
 	const victim = 2
-	if err := c.Local().StopServer(t.Context(), victim); err != nil { // a graceful shutdown writes snapshots
+	if err := c.StopServer(t.Context(), victim); err != nil { // a graceful shutdown writes snapshots
 		t.Fatal(err)
 	}
 	all, err := filepath.Glob(filepath.Join(c.dir, engine.LocalName(victim), "store", "jetstream", "*", "_js_", "*", "snapshots", "snap.*"))
@@ -241,7 +241,7 @@ func TestServerRecoversFromCorruptConsumerState(t *testing.T) {
 	c.WaitReady(t)
 	const victim = 2
 	for _, left := range []int64{1, 5} {
-		if err := c.Local().StopServer(t.Context(), victim); err != nil {
+		if err := c.StopServer(t.Context(), victim); err != nil {
 			t.Fatal(err)
 		}
 		all, err := filepath.Glob(filepath.Join(c.dir, engine.LocalName(victim), "store", "jetstream", "*", "streams", "*", "obs", "*", "o.dat"))

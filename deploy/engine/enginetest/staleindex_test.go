@@ -17,7 +17,7 @@ func TestAStreamThatWasEmptyHasItsMessagesAfterAPowerCut(t *testing.T) {
 	const victim, messages = 2, 50
 	stop := func() {
 		t.Helper()
-		if err := c.Local().StopServer(t.Context(), victim); err != nil {
+		if err := c.StopServer(t.Context(), victim); err != nil {
 			t.Fatal(err)
 		}
 	}
