@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,10 +18,17 @@ import (
 var recordWire = flag.String("wire.record", "", "add the JSON fields of the checkout in this directory to testdata/wire.golden")
 
 // jsonStructs returns the sorted JSON tags of each struct that is stored or sent between nodes, and the positions of the
-// exported fields whose JSON name depends on their Go name.
+// exported fields whose JSON name depends on their Go name. As in JSON, a struct has the tags of the structs that it embeds from
+// other packages.
 func jsonStructs(t *testing.T, root string) (structs [][]string, unnamed []string) {
 	files := token.NewFileSet()
+	var pkg string
+	declared := make(map[string]*ast.StructType) // by package and name, such as "domain.Options"
+	tagsOf := make(map[*ast.StructType][]string)
 	inspect := func(n ast.Node) bool {
+		if spec, ok := n.(*ast.TypeSpec); ok {
+			declared[pkg+"."+spec.Name.Name], _ = spec.Type.(*ast.StructType)
+		}
 		s, ok := n.(*ast.StructType)
 		if !ok {
 			return true
@@ -38,8 +46,8 @@ func jsonStructs(t *testing.T, root string) (structs [][]string, unnamed []strin
 				implicit = append(implicit, files.Position(f.Pos()).String())
 			}
 		}
-		if slices.Sort(tags); len(tags) > 0 {
-			structs, unnamed = append(structs, tags), append(unnamed, implicit...)
+		if len(tags) > 0 {
+			tagsOf[s], unnamed = tags, append(unnamed, implicit...)
 		}
 		return true
 	}
@@ -50,6 +58,7 @@ func jsonStructs(t *testing.T, root string) (structs [][]string, unnamed []strin
 			}
 			file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
 			if err == nil {
+				pkg = file.Name.Name
 				ast.Inspect(file, inspect)
 			}
 			return err
@@ -57,6 +66,16 @@ func jsonStructs(t *testing.T, root string) (structs [][]string, unnamed []strin
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+	for s, own := range tagsOf {
+		tags := slices.Clone(own)
+		for _, f := range s.Fields.List {
+			if embedded := f.Names == nil && f.Tag == nil; embedded {
+				tags = append(tags, tagsOf[declared[types.ExprString(f.Type)]]...)
+			}
+		}
+		slices.Sort(tags)
+		structs = append(structs, tags)
 	}
 	return structs, unnamed
 }

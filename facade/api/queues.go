@@ -3,6 +3,8 @@ package api
 import (
 	"fmt"
 	"time"
+
+	"dms/mapping/domain"
 )
 
 type QueueChange struct {
@@ -10,8 +12,8 @@ type QueueChange struct {
 	RedrivePolicy   *string `json:"redrive_policy,omitzero"` // enable or disable
 	MaxConsumeCount *int    `json:"max_consume_count,omitzero"`
 	RetentionHours  *int    `json:"retention_hours,omitzero"`
-	Keep            *string `json:"keep,omitzero"`      // retention or until_consumed
-	MaxBytes        *int64  `json:"max_bytes,omitzero"` // 0 is no limit
+	Keep            *string `json:"keep,omitzero"` // retention or until_consumed
+	domain.OptionsChange
 }
 
 // NewQueue is the request to create a queue. Only an update can set RetentionHours.
@@ -42,7 +44,7 @@ type Queue struct {
 	RedrivePolicy   string  `json:"redrive_policy,omitempty"`
 	MaxConsumeCount int     `json:"max_consume_count,omitempty"`
 	Keep            string  `json:"keep,omitempty"` // absent for the default
-	MaxBytes        int64   `json:"max_bytes,omitempty"`
+	domain.Options
 
 	Kind     string            `json:"kind,omitempty"`          // absent for a topic, and for a REST queue without SQS attributes
 	SQS      map[string]string `json:"sqs_attributes,omitzero"` // nil unless the queue is an SQS queue or has SQS attributes

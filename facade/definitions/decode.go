@@ -190,9 +190,10 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 	d.pairs(name, node, func(key, value *yaml.Node) {
 		switch i := slices.Index(fields.names, key.Value); {
 		case i >= 0:
+			field := into.FieldByIndex(fields.indexes[i])
 			d.checkValue(key, value)
-			d.checkEmpty(key, value, into.Field(fields.indexes[i]).Kind())
-			d.decode(key.Value, value, into.Field(fields.indexes[i]))
+			d.checkEmpty(key, value, field.Kind())
+			d.decode(key.Value, value, field)
 		case into.Type() == reflect.TypeFor[File]() && strings.HasPrefix(key.Value, "x-"): // holds anchors
 		case api.ReplacedFields[name+"."+key.Value] != "":
 			d.add(key.Line, "%s.%s has been removed; use %s", name, key.Value, api.ReplacedFields[name+"."+key.Value])
@@ -206,7 +207,7 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 
 type fieldList struct {
 	names   []string
-	indexes []int
+	indexes [][]int
 	listed  string
 }
 
@@ -217,9 +218,9 @@ func fieldsOf(t reflect.Type) *fieldList {
 		return known.(*fieldList)
 	}
 	l := new(fieldList)
-	for field := range t.Fields() {
+	for _, field := range reflect.VisibleFields(t) { // with those of embedded structs
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); name != "" {
-			l.names, l.indexes = append(l.names, name), append(l.indexes, field.Index[0])
+			l.names, l.indexes = append(l.names, name), append(l.indexes, field.Index)
 		}
 	}
 	l.listed = strings.Join(l.names, ", ")

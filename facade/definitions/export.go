@@ -56,11 +56,14 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 func (f *File) addQueue(q *queueState) {
 	d := Queue{
 		Name: q.Name, Mode: q.Mode, Description: api.UnlessZero(api.ValueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
-		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, MaxBytes: api.UnlessZero(q.MaxBytes),
+		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, OptionsChange: q.Options.AsChange(),
 	}
 	attributes := q.exportedAttributes()
-	for _, name := range []string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.FifoQueue, sqsqueue.MaxBytes} {
+	for _, name := range []string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.FifoQueue} {
 		delete(attributes, name)
+	}
+	for _, option := range domain.AllOptions {
+		delete(attributes, option.SQSName)
 	}
 	if q.isSQS || q.Retention%time.Hour != 0 {
 		attributes[sqsqueue.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))

@@ -37,14 +37,14 @@ func (p *position) setLine(line int) { p.line = line }
 
 type Queue struct {
 	position
-	Name            string              `json:"name"`
-	External        bool                `json:"external,omitempty"` // the file only adds groups to it
-	Kind            string              `json:"kind,omitempty"`     // rest or sqs; by default, the other fields decide
-	Mode            domain.Mode         `json:"queue_mode,omitempty"`
-	Description     *string             `json:"description,omitempty"`
-	RetentionHours  *int                `json:"retention_hours,omitempty"`
-	Keep            string              `json:"keep,omitempty"`
-	MaxBytes        *int64              `json:"max_bytes,omitempty"`
+	Name           string      `json:"name"`
+	External       bool        `json:"external,omitempty"` // the file only adds groups to it
+	Kind           string      `json:"kind,omitempty"`     // rest or sqs; by default, the other fields decide
+	Mode           domain.Mode `json:"queue_mode,omitempty"`
+	Description    *string     `json:"description,omitempty"`
+	RetentionHours *int        `json:"retention_hours,omitempty"`
+	Keep           string      `json:"keep,omitempty"`
+	domain.OptionsChange
 	RedrivePolicy   string              `json:"redrive_policy,omitempty"`
 	MaxConsumeCount *int                `json:"max_consume_count,omitempty"`
 	DeadLetterQueue string              `json:"dead_letter_queue,omitempty"`

@@ -153,7 +153,7 @@ func (it *item) createQueue(w wantedQueue) {
 		it.check("name", q.Validate())
 	}
 	q.Keep, q.KeepFor = api.ValueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
-	q.MaxBytes = api.ValueOr(w.MaxBytes, 0)
+	q.Options = w.OptionsChange.ApplyTo(domain.Options{})
 	q.MaxConsumeCount = min(api.ValueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
 	it.addQueue(q)
 }
@@ -195,9 +195,7 @@ func (it *item) updateQueue(w wantedQueue) {
 	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
 		rest.Keep = &keep
 	}
-	if changes(it, "max_bytes", q.MaxBytes, api.ValueOr(w.MaxBytes, q.MaxBytes)) {
-		rest.MaxBytes = w.MaxBytes
-	}
+	rest.OptionsChange = it.changedOptions(w)
 	switch retention := cmp.Or(w.retention, q.Retention); {
 	case retention < q.Retention:
 		lossy("retention", q.Retention)

@@ -74,9 +74,7 @@ func (it *item) compareQueue(w wantedQueue) {
 	if f.resets(w.MaxConsumeCount == nil && w.DeadLetterQueue == "" && q.DeadLetters(), "max_consume_count", q.MaxConsumeCount) {
 		change.MaxConsumeCount = new(0)
 	}
-	if f.resets(w.MaxBytes == nil && q.MaxBytes > 0, "max_bytes", q.MaxBytes) {
-		change.MaxBytes = new(int64(0))
-	}
+	change.OptionsChange = f.resetOptions(w)
 	if change != (domain.QueueChange{}) {
 		it.do(resetFields, it.update(change))
 	}
@@ -139,7 +137,8 @@ func (f fields) compareSQSAttributes(w wantedQueue) {
 		if name == sqsqueue.DeduplicationScope && given[name] == "" && stored[name] != defaults[name] {
 			f.list(name, stored[name], immutable)
 		}
-		return stored[name] == defaults[name] || slices.Contains([]string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.DeduplicationScope, sqsqueue.MaxBytes}, name)
+		comparedElsewhere := []string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.DeduplicationScope}
+		return stored[name] == defaults[name] || slices.Contains(comparedElsewhere, name) || sqsqueue.IsOption(name)
 	})
 	if removed := slices.Collect(maps.Keys(f.resetAttributes(names, stored, given))); len(removed) > 0 {
 		f.changeAttributes(removed, func() {

@@ -50,11 +50,12 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 		}
 		w.retention = one.Seconds(sqsqueue.RetentionPeriod)
 	}
-	if one := take(sqsqueue.MaxBytes); one != nil {
-		if w.MaxBytes != nil {
-			it.reject("set either max_bytes or %s", sqsqueue.MaxBytes)
+	for _, option := range domain.AllOptions {
+		one := take(option.SQSName)
+		if one != nil && option.IsGiven(w.OptionsChange) {
+			it.reject("set either %s or %s", option.Name, option.SQSName)
 		}
-		w.MaxBytes = new(int64(one.Number(sqsqueue.MaxBytes)))
+		w.OptionsChange = w.OptionsChange.FollowedBy(one.TakeOptions())
 	}
 	if one := take(sqsqueue.RedrivePolicy); one != nil {
 		if w.DeadLetterQueue != "" || w.MaxConsumeCount != nil {

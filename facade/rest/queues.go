@@ -33,8 +33,13 @@ func (a *Adapter) createQueue(c *middleware.Call, req api.NewQueue) error {
 }
 
 func parseNewQueue(req api.NewQueue) (_ domain.NewQueue, err error) {
-	q := domain.NewQueue{Name: req.Name, Mode: domain.Mode(api.ValueOr(req.Mode, string(domain.Normal))), Description: req.Description, Keep: api.Value(keepOf(req.Keep))}
-	q.MaxBytes = api.Value(req.MaxBytes)
+	q := domain.NewQueue{
+		Name:        req.Name,
+		Mode:        domain.Mode(api.ValueOr(req.Mode, string(domain.Normal))),
+		Description: req.Description,
+		Keep:        api.Value(keepOf(req.Keep)),
+		Options:     req.OptionsChange.ApplyTo(domain.Options{}),
+	}
 	if strings.HasPrefix(string(q.Mode), "KAFKA_") {
 		return q, invalidf("Kafka queues are not supported: queue_mode must be NORMAL or FIFO")
 	}
@@ -63,7 +68,12 @@ func (a *Adapter) updateQueue(c *middleware.Call, req api.QueueChange) error {
 }
 
 func parseQueueChange(req api.QueueChange) (change domain.QueueChange, err error) {
-	change = domain.QueueChange{Description: req.Description, MaxConsumeCount: req.MaxConsumeCount, Keep: keepOf(req.Keep), MaxBytes: req.MaxBytes}
+	change = domain.QueueChange{
+		Description:     req.Description,
+		MaxConsumeCount: req.MaxConsumeCount,
+		Keep:            keepOf(req.Keep),
+		OptionsChange:   req.OptionsChange,
+	}
 	if api.ValueOr(req.MaxConsumeCount, 1) < 1 {
 		return change, &errcode.Error{Code: errcode.BadMaxConsume}
 	}
@@ -215,7 +225,7 @@ func (a *Adapter) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters b
 	item := api.Queue{
 		ID: string(q.Ref.Queue), Name: q.Name, Description: q.Description, Mode: string(q.Mode),
 		Minutes: int64(cmp.Or(q.Retention, domain.Retention) / time.Minute), CreatedMillis: q.Created.Unix() * 1000, EffDate: q.Created.Unix() * 1000,
-		MaxSize: domain.MaxMessageSize, Messages: count(q.Messages), Groups: count(q.Groups), Keep: string(q.Keep), MaxBytes: q.MaxBytes,
+		MaxSize: domain.MaxMessageSize, Messages: count(q.Messages), Groups: count(q.Groups), Keep: string(q.Keep), Options: q.Options,
 	}
 	if q.IsTopic() {
 		stored := sqsqueue.Attributes(snstopic.TopicOf(q.NewQueue).Attributes)

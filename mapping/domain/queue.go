@@ -38,7 +38,7 @@ type NewQueue struct {
 	MaxConsumeCount int
 	Keep            Keep
 	KeepFor         time.Duration // 0 is Retention
-	MaxBytes        int64         // above which the queue rejects sends; 0 is no limit
+	Options
 	// SQS has the attributes exactly as SQS clients have set them, and is nil for other queues. Names that start with "dms." are internal.
 	SQS map[string]string
 	// Owner is that of the definitions file that has created or adopted the queue, or "".
@@ -63,7 +63,7 @@ type SQSChange struct {
 	Attributes      map[string]string // all of them
 	MaxConsumeCount *int
 	Retention       *time.Duration
-	MaxBytes        *int64
+	OptionsChange
 }
 
 // Keep is how long a queue keeps messages.
@@ -85,7 +85,7 @@ func (k Keep) validate() error {
 func (q NewQueue) DeadLetters() bool { return q.MaxConsumeCount > 0 }
 
 func (q NewQueue) Validate() error {
-	if err := validateMaxBytes(&q.MaxBytes); err != nil {
+	if err := validateOptions(q.Options); err != nil {
 		return err
 	}
 	if q.SQS != nil {
@@ -128,16 +128,6 @@ func (q NewQueue) validateSQS() error {
 	return q.Keep.validate()
 }
 
-// HighestMaxBytes is the highest limit of a queue.
-const HighestMaxBytes = 1 << 50
-
-func validateMaxBytes(n *int64) error {
-	if n != nil && (*n < 0 || *n > HighestMaxBytes) {
-		return errcode.Errorf(errcode.BadManageBody, "max_bytes must be 0 (no limit) to %d (1024 TiB)", int64(HighestMaxBytes))
-	}
-	return nil
-}
-
 func validateDescription(d *string) error {
 	if d == nil {
 		return nil
@@ -157,12 +147,12 @@ type QueueChange struct {
 	MaxConsumeCount *int           // 0 to 100; 0 means no dead letters from now on
 	Retention       *time.Duration // whole hours, MinRetention to MaxRetention
 	Keep            *Keep
-	MaxBytes        *int64
+	OptionsChange
 }
 
 func (c QueueChange) Validate() error {
 	if c == (QueueChange{}) {
-		return errcode.Errorf(errcode.BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours, keep or max_bytes")
+		return errEmptyChange()
 	}
 	if c.Keep != nil {
 		if err := c.Keep.validate(); err != nil {
@@ -178,7 +168,16 @@ func (c QueueChange) Validate() error {
 	if r := c.Retention; r != nil && (*r < MinRetention || *r > MaxRetention || *r%time.Hour != 0) {
 		return errcode.Errorf(errcode.BadRetention, "retention_hours must be a whole number from %d to %d (14d)", MinRetention/time.Hour, MaxRetention/time.Hour)
 	}
-	return validateMaxBytes(c.MaxBytes)
+	return validateOptions(c.ApplyTo(Options{}))
+}
+
+func errEmptyChange() error {
+	names := []string{"description", "redrive_policy", "max_consume_count", "retention_hours", "keep"}
+	for _, option := range AllOptions {
+		names = append(names, option.Name)
+	}
+	last := len(names) - 1
+	return errcode.Errorf(errcode.BadManageBody, "the update is empty: set %s or %s", strings.Join(names[:last], ", "), names[last])
 }
 
 // Purge is a request to remove messages.

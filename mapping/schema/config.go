@@ -26,6 +26,7 @@ const (
 )
 
 // Keys of the stream metadata that holds the attributes that a queue was created with. The values never change.
+// domain.AllOptions has further keys.
 const (
 	metaName        = "dms.name"
 	metaMode        = "dms.mode"
@@ -33,7 +34,6 @@ const (
 	metaMaxConsume  = "dms.max-consume-count"
 	metaKeep        = "dms.keep"
 	metaOwner       = "dms.owner"
-	metaMaxBytes    = "dms.max-bytes"
 	metaSQS         = "dms.sqs"     // key of the queue's SQS attributes, stored as a JSON object
 	metaCreated     = "dms.created" // key of the creation time in Unix milliseconds, by which queue listings are sorted
 )
@@ -78,8 +78,10 @@ func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstr
 	if q.Owner != "" {
 		c.Metadata[metaOwner] = string(NewOwner(id, q.Owner))
 	}
-	if q.MaxBytes > 0 {
-		c.Metadata[metaMaxBytes] = strconv.FormatInt(q.MaxBytes, 10)
+	for _, option := range domain.AllOptions {
+		if !option.IsDefault(q.Options) {
+			c.Metadata[option.MetadataKey] = option.Text(q.Options)
+		}
 	}
 	if q.SQS != nil {
 		c.Metadata[metaSQS] = string(jsclient.JSON(q.SQS))
@@ -117,7 +119,7 @@ func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Que
 	q.Owner = Owner(c.Metadata[metaOwner]).Of(string(ref.Queue))
 	q.Mode = domain.Mode(c.Metadata[metaMode])
 	q.Keep = domain.Keep(c.Metadata[metaKeep])
-	q.MaxBytes, _ = strconv.ParseInt(c.Metadata[metaMaxBytes], 10, 64) // 0 if absent
+	q.Options = parseOptions(c.Metadata)
 	if d, ok := c.Metadata[metaDescription]; ok {
 		q.Description = &d
 	}
@@ -132,6 +134,21 @@ func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Que
 		}
 	}
 	return q, nil
+}
+
+// parseOptions returns the options in a stream's metadata. An absent or malformed one has its default.
+func parseOptions(metadata map[string]string) domain.Options {
+	var change domain.OptionsChange
+	for _, option := range domain.AllOptions {
+		text, found := metadata[option.MetadataKey]
+		if !found {
+			continue
+		}
+		if parsed, err := option.Parse(text); err == nil {
+			option.Copy(&change, parsed)
+		}
+	}
+	return change.ApplyTo(domain.Options{})
 }
 
 // CtlConfig configures the control bucket, the key-value stream of a project's records. It has no age limit, because records must outlive

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -30,14 +29,14 @@ type Record struct {
 
 // Attributes holds the queue attributes that were updated after creation. A nil field still has its original value.
 type Attributes struct {
-	Description *string           `json:"description,omitempty"`
-	MaxConsume  *int              `json:"max_consume_count,omitempty"` // failed attempts before a message is dead-lettered; 0 means never
-	Retention   *int              `json:"retention_hours,omitempty"`
-	Seconds     *int              `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
-	Keep        *domain.Keep      `json:"keep,omitempty"`
-	MaxBytes    *int64            `json:"max_bytes,omitempty"`
-	SQS         map[string]string `json:"sqs,omitempty"`
-	Owner       *Owner            `json:"owner,omitempty"`
+	Description *string      `json:"description,omitempty"`
+	MaxConsume  *int         `json:"max_consume_count,omitempty"` // failed attempts before a message is dead-lettered; 0 means never
+	Retention   *int         `json:"retention_hours,omitempty"`
+	Seconds     *int         `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
+	Keep        *domain.Keep `json:"keep,omitempty"`
+	domain.OptionsChange
+	SQS   map[string]string `json:"sqs,omitempty"`
+	Owner *Owner            `json:"owner,omitempty"`
 	// DelaySwitches counts the changes that have turned a standard queue's delay on or off.
 	DelaySwitches uint64 `json:"delay_switches,omitempty"`
 
@@ -64,9 +63,7 @@ func (a Attributes) Apply(q *domain.Queue) {
 	if a.Owner != nil {
 		q.Owner = a.Owner.Of(string(q.Ref.Queue))
 	}
-	if a.MaxBytes != nil {
-		q.MaxBytes = *a.MaxBytes
-	}
+	q.Options = a.OptionsChange.ApplyTo(q.Options)
 }
 
 // KeptFor returns the updated retention period, or false if it was never updated.
@@ -82,7 +79,8 @@ func (a Attributes) KeptFor() (time.Duration, bool) {
 
 // ChangeSQS records an attribute update from the SQS API.
 func (a *Attributes) ChangeSQS(c domain.SQSChange) {
-	a.SQS, a.MaxBytes = c.Attributes, cmp.Or(c.MaxBytes, a.MaxBytes)
+	a.SQS = c.Attributes
+	a.OptionsChange = a.OptionsChange.FollowedBy(c.OptionsChange)
 	if c.MaxConsumeCount != nil {
 		a.MaxConsume = c.MaxConsumeCount
 	}
@@ -110,7 +108,7 @@ func (a *Attributes) Change(c domain.QueueChange) {
 	if c.Keep != nil {
 		a.Keep = c.Keep
 	}
-	a.MaxBytes = cmp.Or(c.MaxBytes, a.MaxBytes)
+	a.OptionsChange = a.OptionsChange.FollowedBy(c.OptionsChange)
 }
 
 type tagRecord struct {

@@ -116,8 +116,10 @@ func queueFields(q domain.Queue) audit.Fields {
 	if q.Owner != "" {
 		f["owner"] = shown(q.Owner)
 	}
-	if q.MaxBytes > 0 {
-		f["max_bytes"] = shown(q.MaxBytes)
+	for _, option := range domain.AllOptions {
+		if !option.IsDefault(q.Options) {
+			f[option.Name] = shown(option.Text(q.Options))
+		}
 	}
 	for name, value := range q.SQS {
 		if !strings.HasPrefix(name, "dms.") { // those are bookkeeping

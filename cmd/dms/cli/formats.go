@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/facade/api"
+	"dms/mapping/domain"
 )
 
 // The JSON and YAML output of commands that do not print the API's response. Scripts depend on these formats, which have fewer
@@ -21,7 +22,7 @@ type queueFormat struct {
 	Groups          int     `json:"group_count"`
 	MaxConsumeCount int     `json:"max_consume_count"`
 	Keep            string  `json:"keep"`
-	MaxBytes        int64   `json:"max_bytes,omitempty"`
+	domain.Options
 }
 
 type groupFormat struct {

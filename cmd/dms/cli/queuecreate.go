@@ -83,7 +83,8 @@ func (o *createQueueFlags) createSQS(s *session) (id string, rest api.QueueChang
 	}
 	var created api.Ref
 	err = s.Call(s.cmd.Context(), http.MethodPost, "/sqs-queues", api.NewAWSQueue{Name: o.name, Attributes: attributes}, &created)
-	return created.ID, api.QueueChange{Description: ifChanged(s, "description", o.description), MaxBytes: o.change(s).MaxBytes}, err
+	rest = api.QueueChange{Description: ifChanged(s, "description", o.description), OptionsChange: givenOptions(s, o.options)}
+	return created.ID, rest, err
 }
 
 func (o *createQueueFlags) initialAttributes(s *session) (map[string]string, error) {

@@ -9,7 +9,7 @@ import (
 	"dms/facade/api"
 	"dms/facade/definitions"
 	"dms/facade/service/sqsqueue"
-	"dms/tenancy/base/textfile"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -20,20 +20,9 @@ type queueFlags struct {
 	maxConsumeCount              int
 	untilConsumed                bool
 	retention, visibility, delay time.Duration
-	maxBytes                     sizeFlag
+	options                      domain.Options
 	deadQueue                    string
 	attributes                   []string
-}
-
-type sizeFlag int64
-
-func (f *sizeFlag) String() string { return number(int64(*f)) }
-func (f *sizeFlag) Type() string   { return "size" }
-
-func (f *sizeFlag) Set(text string) error {
-	n, err := textfile.ParseBytes(text)
-	*f = sizeFlag(n)
-	return err
 }
 
 // addTo adds all flags but --retention. sqsOnly starts the help of those that set SQS attributes.
@@ -42,7 +31,7 @@ func (o *queueFlags) addTo(cmd *cobra.Command, sqsOnly string) {
 	f.StringVar(&o.description, "description", "", "description of the queue")
 	f.IntVar(&o.maxConsumeCount, "max-consume-count", 0, "failed deliveries before a message is dead-lettered; 0 is never")
 	f.BoolVar(&o.untilConsumed, "until-consumed", false, "delete messages once all groups have acknowledged them")
-	f.Var(&o.maxBytes, "max-bytes", "reject sends while the queue stores this much, such as 512MiB; 0 is no limit")
+	addOptionFlags(cmd, &o.options)
 	f.DurationVar(&o.visibility, "visibility-timeout", 0, sqsOnly+"how long a message that an SQS client receives stays hidden (initially 30s)")
 	f.DurationVar(&o.delay, "delay", 0, sqsOnly+"delay of new messages, up to 15m")
 	f.StringVar(&o.deadQueue, "dead-letter-queue", "", sqsOnly+"move messages to this `queue` after --max-consume-count receives")
@@ -55,7 +44,7 @@ func (o *queueFlags) change(s *session) api.QueueChange {
 	c := api.QueueChange{
 		Description: ifChanged(s, "description", o.description), RetentionHours: ifChanged(s, "retention", int(o.retention/time.Hour)),
 		RedrivePolicy: ifChanged(s, "max-consume-count", "disable"), Keep: ifChanged(s, "until-consumed", "retention"),
-		MaxBytes: ifChanged(s, "max-bytes", int64(o.maxBytes)),
+		OptionsChange: givenOptions(s, o.options),
 	}
 	if o.maxConsumeCount > 0 {
 		c.RedrivePolicy, c.MaxConsumeCount = new("enable"), &o.maxConsumeCount

@@ -57,9 +57,7 @@ func describeQueue(q api.Queue) (v view) {
 	}
 	v.add("Retention", retention)
 	v.add("Maximum message size", size)
-	if q.MaxBytes > 0 {
-		v.add("Size limit", byteSize(q.MaxBytes))
-	}
+	describeOptions(&v, q)
 	if q.SQS != nil {
 		visibility := takeNumber(q.SQS, sqsqueue.VisibilityTimeout, int64(sqsqueue.Attributes(nil).Number(sqsqueue.VisibilityTimeout)))
 		v.add("Visibility timeout", durationText(time.Duration(visibility)*time.Second))
@@ -74,8 +72,6 @@ func describeQueue(q api.Queue) (v view) {
 	v.add("Dead-letter queue of", strings.Join(sources, ", "))
 	delete(q.SQS, sqsqueue.RedrivePolicy)
 	delete(q.SQS, sqsqueue.FifoQueue)
-	delete(q.SQS, sqsqueue.MaxBytes)
-	delete(q.SNS, sqsqueue.MaxBytes)
 	v.addAll(q.SQS)
 	v.addAll(q.SNS)
 	for _, warning := range q.Warnings {

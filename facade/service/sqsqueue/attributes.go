@@ -63,9 +63,9 @@ const (
 	ContentDedupe       = "ContentBasedDeduplication"
 	DeduplicationScope  = "DeduplicationScope"
 	throughputLimit     = "FifoThroughputLimit"
-	MaxBytes            = "DMS.MaxBytes" // of queues and topics; see domain.Queue
-	QueueID             = "DMS.QueueId"  // only returned by name
-	Groups              = "DMS.Groups"   // see UnreachedGroup
+	MaxBytes            = domain.SQSMaxBytes // of queues and topics
+	QueueID             = "DMS.QueueId"      // only returned by name
+	Groups              = "DMS.Groups"       // see UnreachedGroup
 	QueueArn            = "QueueArn"
 	CreatedTimestamp    = "CreatedTimestamp"
 	LastModified        = "LastModifiedTimestamp"
@@ -77,7 +77,7 @@ const (
 // numbers are the attributes that are whole numbers, with their range and default.
 var numbers = map[string]struct{ least, most, usual int }{
 	DelaySeconds: {0, 900, 0}, MaximumMessageSize: {1024, 1048576, 1048576}, RetentionPeriod: {60, 1209600, 345600},
-	WaitTimeSeconds: {0, 20, 0}, VisibilityTimeout: {0, 43200, 30}, kmsReuse: {60, 86400, 300}, MaxBytes: {0, domain.HighestMaxBytes, 0},
+	WaitTimeSeconds: {0, 20, 0}, VisibilityTimeout: {0, 43200, 30}, kmsReuse: {60, 86400, 300},
 }
 
 // choices are those that have one of a few values, the default first.
@@ -151,6 +151,13 @@ func checked(name, value string, fifo bool) (string, error) {
 		return "", awserr.Errorf(awserr.InvalidAttributeName, "You can specify the %s only when FifoQueue is set to true.", name)
 	case slices.Contains(texts, name):
 		return value, checkText(name, value)
+	}
+	if option, ok := optionNamed(name); ok {
+		parsed, err := option.Parse(value)
+		if err != nil || option.Validate(parsed) != nil {
+			return "", invalid
+		}
+		return value, nil
 	}
 	if r, ok := numbers[name]; ok {
 		n, err := strconv.Atoi(value)
@@ -238,7 +245,7 @@ func (a Attributes) Seconds(name string) time.Duration {
 func (a Attributes) All(more Attributes) Attributes {
 	all := make(Attributes)
 	for name, r := range numbers {
-		if name != kmsReuse && name != MaxBytes {
+		if name != kmsReuse {
 			all[name] = strconv.Itoa(r.usual)
 		}
 	}
@@ -286,7 +293,8 @@ func (a Attributes) Select(names []string) (Attributes, error) {
 	for _, name := range names {
 		_, isNumber := numbers[name]
 		_, isChoice := choices[name]
-		if !isNumber && !isChoice && name != FifoQueue && !slices.Contains(readOnly, name) && !slices.Contains(texts, name) {
+		settable := isNumber || isChoice || name == FifoQueue || slices.Contains(texts, name) || IsOption(name)
+		if !settable && !slices.Contains(readOnly, name) {
 			return nil, awserr.Errorf(awserr.InvalidAttributeName, "Unknown Attribute %s.", name)
 		}
 		if value, ok := a[name]; ok {
@@ -314,11 +322,14 @@ func (a Attributes) Differs(wanted Attributes) error {
 
 func (a Attributes) same(want Attributes, name string) bool {
 	_, isNumber := numbers[name]
+	option, isOption := optionNamed(name)
 	switch {
 	case a[name] == want[name]:
 		return true
 	case isNumber:
 		return a.Number(name) == want.Number(name)
+	case isOption:
+		return a.option(option) == want.option(option)
 	case name == managedEncryption: // if unset, a client may pass the default of AWS or the value that it has read
 		return a[name] == ""
 	case choices[name] != nil:

@@ -35,9 +35,7 @@ func Settings(q domain.Queue) Attributes {
 	if all.Seconds(RetentionPeriod) != q.Retention {
 		all[RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))
 	}
-	if q.MaxBytes > 0 {
-		all[MaxBytes] = strconv.FormatInt(q.MaxBytes, 10)
-	}
+	all.addOptions(q.Options)
 	switch policy := all.Redrive(); {
 	case !q.DeadLetters():
 		delete(all, RedrivePolicy)
@@ -77,8 +75,7 @@ func New(name string, given Attributes) (domain.NewQueue, error) {
 	q := domain.NewQueue{
 		Name: name, Mode: domain.Normal, Keep: domain.KeepUnread, KeepFor: all.Seconds(RetentionPeriod), MaxConsumeCount: int(all.Redrive().MaxReceiveCount), SQS: all,
 	}
-	q.MaxBytes = int64(all.Number(MaxBytes))
-	delete(all, MaxBytes)
+	q.Options = all.TakeOptions().ApplyTo(domain.Options{})
 	if all[FifoQueue] == "true" {
 		q.Mode = domain.FIFO
 	}
@@ -110,10 +107,7 @@ func Change(q domain.Queue, wanted Attributes, now time.Time) (change domain.SQS
 	if _, changed := wanted[RetentionPeriod]; changed {
 		change.Retention = new(next.Seconds(RetentionPeriod))
 	}
-	if _, changed := wanted[MaxBytes]; changed {
-		change.MaxBytes = new(int64(next.Number(MaxBytes)))
-		delete(next, MaxBytes)
-	}
+	change.OptionsChange = next.TakeOptions()
 	next[domain.SQSModified] = strconv.FormatInt(now.Unix(), 10)
 	change.Attributes = next
 	return change, nil
