@@ -86,7 +86,7 @@ func (s *session) flowsFrom(ctx context.Context, q *store.Queue) (domain.Flows, 
 
 // findDeadLetterQueue returns the queue that a redrive policy refers to, or nil.
 func (s *session) findDeadLetterQueue(ctx context.Context, q domain.NewQueue) (*store.Queue, error) {
-	found, err := s.store.FindDestination(ctx, domain.Destination{ID: domain.QueueID(q.SQS[domain.SQSDeadQueue])})
+	found, err := s.store.FindDestination(ctx, domain.Destination{ID: q.DeadQueueID()})
 	if name := q.DeadQueueName(); err == nil && found == nil && name != "" {
 		return s.store.FindDestination(ctx, domain.Destination{Name: name, ByName: true})
 	}

@@ -305,7 +305,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 	}
 	r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
 		r.Attributes.Change(c)
-		if now := q.Settings(r); !now.DeadLetters() && now.SQS[domain.SQSDeadQueue] != "" {
+		if now := q.Settings(r); !now.DeadLetters() && now.DeadQueueID() != "" {
 			// Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter queue without permission.
 			r.Attributes.SQS = maps.Clone(now.SQS)
 			for _, name := range []string{domain.SQSRedrivePolicy, domain.SQSDeadQueue, domain.SQSDeadQueueARN} {

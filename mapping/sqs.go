@@ -157,7 +157,7 @@ func (s *session) resetDeduplication(ctx context.Context, q *store.Queue) error 
 	_, err := s.store.Change(ctx, q, func(r *schema.Record) error {
 		next := make(map[string]string)
 		maps.Copy(next, q.Settings(r).SQS)
-		next[domain.SQSForgot] = scope
+		next[domain.SQSDeduplicationEpoch] = scope
 		r.Attributes.SQS = next
 		return nil
 	})

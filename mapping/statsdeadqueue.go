@@ -26,7 +26,7 @@ type backlogState struct {
 // has a dead-letter queue itself: it then has consumers, and can have producers too. Only its oldest messages are read.
 func (f *statsCollector) countFailed(ctx context.Context, q domain.QueueStats, g domain.GroupStats) int64 {
 	id := q.Ref.Queue
-	if g.Available == 0 || f.settings[id].SQS[domain.SQSDeadQueue] == "" {
+	if g.Available == 0 || f.settings[id].DeadQueueID() == "" {
 		delete(f.failed, id)
 		return g.Available
 	}

@@ -18,7 +18,7 @@ func sqsFaults() []fault {
 		want:  `want:21}: received "12"`,
 	}, {
 		name:  "deduplication is always limited to a message group",
-		patch: swap("facade/service/deduplication.go", `q.SQS[domain.SQSOnceOfGroup] != ""`, "true"),
+		patch: swap("facade/service/deduplication.go", "q.DeduplicatesPerGroup()", "true"),
 		test:  "TestSQSFIFOQueuesTakeAMessageOnce",
 		want:  "a message that is sent twice",
 	}, {

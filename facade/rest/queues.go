@@ -166,7 +166,7 @@ func (a *Adapter) visibleQueues(c *middleware.Call, prefix string) (queues []dom
 // linkedQueues returns some queues with their possible dead-letter queues and sources. It finds them in cached settings.
 func (a *Adapter) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]domain.Queue, error) {
 	links := func(from, to domain.Queue) bool {
-		return from.SQS[domain.SQSDeadQueue] == string(to.Ref.Queue) || from.DeadQueueName() == to.Name
+		return from.DeadQueueID() == to.Ref.Queue || from.DeadQueueName() == to.Name
 	}
 	return a.Broker.SelectQueues(c.Context(), c.Project.ID, service.Unlimited, func(id domain.QueueID, _ string) bool {
 		other, _, err := a.Broker.SQSQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: id})

@@ -51,7 +51,7 @@ func (s *Service) HidesConsumed(c *middleware.Call) (bool, error) {
 
 func (s *Service) hasUnreadableDeadLetterQueue(c *middleware.Call) (domain.Queue, bool, error) {
 	q, sqsGroup, err := s.Broker.SQSQueue(c.Context(), c.Queue)
-	if err != nil || !q.IsTopic() && q.SQS[domain.SQSDeadQueue] == "" {
+	if err != nil || !q.IsTopic() && q.DeadQueueID() == "" {
 		return q, false, err
 	}
 	all, err := s.Broker.DeadLetterQueues(c.Context(), domain.GroupRef{QueueRef: c.Queue, Group: sqsGroup})

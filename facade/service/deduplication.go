@@ -66,9 +66,9 @@ func (s *Service) Deduplicate(c *middleware.Call, req *domain.Send, keys []Messa
 
 // DeduplicationKey returns the domain.Message.Once of a message for a FIFO queue or topic.
 func DeduplicationKey(q domain.Queue, c sqsqueue.Content) string {
-	key := q.SQS[domain.SQSForgot] + " " + c.DeduplicationID
+	key := q.DeduplicationEpoch() + " " + c.DeduplicationID
 	topicPerGroup := q.IsTopic() && snstopic.TopicOf(q.NewQueue).DeduplicatesPerGroup()
-	if q.SQS[domain.SQSOnceOfGroup] != "" || topicPerGroup {
+	if q.DeduplicatesPerGroup() || topicPerGroup {
 		key += " " + c.GroupID
 	}
 	return key

@@ -82,10 +82,10 @@ func (s *Service) checkMaxConsumeCount(c *middleware.Call, count int) error {
 		return nil
 	}
 	q, err := s.Broker.Queue(c.Context(), c.Queue)
-	if err != nil || count == q.MaxConsumeCount || q.SQS[domain.SQSDeadQueue] == "" {
+	if err != nil || count == q.MaxConsumeCount || q.DeadQueueID() == "" {
 		return err
 	}
-	target := domain.QueueID(q.SQS[domain.SQSDeadQueue])
+	target := q.DeadQueueID()
 	if name, ok := s.QueueOfARN(c, sqsqueue.StoredAttributes(q).Redrive().Target); ok { // the queue may have been recreated
 		if ref, err := s.Broker.QueueNamed(c.Context(), c.Project.ID, name, true); err == nil {
 			target = ref.Queue

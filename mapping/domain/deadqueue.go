@@ -35,7 +35,7 @@ func (q NewQueue) DeadLettersGoTo(target Queue) bool {
 	switch {
 	case !q.DeadLetters():
 		return false
-	case q.SQS[SQSDeadQueue] == string(target.Ref.Queue):
+	case q.DeadQueueID() == target.Ref.Queue:
 		return true
 	case q.DeadQueueName() != target.Name || q.Mode != target.Mode:
 		return false

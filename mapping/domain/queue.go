@@ -45,17 +45,11 @@ type NewQueue struct {
 	Owner string
 }
 
-// What SQS clients have set for a queue, as far as the queue goes by it.
+// Limits and naming of SQS queues.
 const (
-	SQSDelay     = "DelaySeconds"          // see Queue.SendDelay
-	SQSDeadQueue = "dms.dead-letter-queue" // the id of the queue that gets what failed too often
-	SQSForgot    = "dms.forgot"            // changes when the queue forgets which messages it had
-	SQSModified  = "dms.modified"          // time of the last change, in Unix seconds
-	// SQSOnceOfGroup says that a FIFO queue takes the same message once for each group key.
-	SQSOnceOfGroup = "dms.once-of-group"
-	sqsNameLen     = 80
-	sqsFIFO        = ".fifo"
-	sqsConsume     = 1000
+	sqsNameLen = 80
+	sqsFIFO    = ".fifo"
+	sqsConsume = 1000
 )
 
 // SQSChange is what an SQS client changes of a queue. nil changes nothing.

@@ -78,8 +78,12 @@ func (t *GroupTarget) DeliversTo(project tenancy.ProjectID) bool {
 // IsSubscription reports whether the target is an SNS subscription.
 func (t *GroupTarget) IsSubscription() bool { return t != nil && len(t.SNS) > 0 }
 
+// SNSPendingUntil is the key of GroupTarget.SNS that holds when an unconfirmed subscription expires, in Unix seconds. The
+// confirmation removes it, and clients never see it.
+const SNSPendingUntil = "PendingUntil"
+
 // Unconfirmed reports whether the target is an SNS subscription that its endpoint has not confirmed.
-func (t *GroupTarget) Unconfirmed() bool { return t != nil && t.SNS["PendingUntil"] != "" }
+func (t *GroupTarget) Unconfirmed() bool { return t != nil && t.SNS[SNSPendingUntil] != "" }
 
 // Label names a group for people. The name of an SNS subscription is generated, so its queue or the origin of its URL stands for it.
 func (g Group) Label() string {

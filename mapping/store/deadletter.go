@@ -80,7 +80,7 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group domain.GroupI
 		return "", err
 	}
 	source := q.Settings(r)
-	bound := domain.QueueID(source.SQS[domain.SQSDeadQueue])
+	bound := source.DeadQueueID()
 	if bound == "" {
 		return "", nil
 	}

@@ -142,7 +142,7 @@ func (q *Queue) applySettings(r *schema.Record, version uint64) {
 		config, _ := r.Stream.NextConfig() // after a decoding error the sequence is 0, which means unknown
 		q.next.Store(config.FirstSeq)
 	}
-	q.deadQueue.Store(domain.QueueID(now.SQS[domain.SQSDeadQueue]))
+	q.deadQueue.Store(now.DeadQueueID())
 	q.maxBytes.Store(now.MaxBytes)
 	q.sendDelay.Store(int64(now.SendDelay()))
 	q.switches.count = r.Attributes.DelaySwitches

@@ -18,8 +18,8 @@ const (
 	protocol       = "Protocol"
 	authenticated  = "ConfirmationWasAuthenticated"
 	pending        = "PendingConfirmation"
-	pendingUntil   = "PendingUntil"   // Unix seconds, until the confirmation; not an SNS attribute
-	pendingFailure = "PendingFailure" // a ConfirmationFailure in JSON; not an SNS attribute
+	pendingUntil   = domain.SNSPendingUntil // Unix seconds, until the confirmation; not an SNS attribute
+	pendingFailure = "PendingFailure"       // a ConfirmationFailure in JSON; not an SNS attribute
 )
 
 // IsURL reports whether an endpoint is meant as a URL rather than as the ARN of a queue.

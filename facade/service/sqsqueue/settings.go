@@ -52,7 +52,7 @@ const RESTKind = internalPrefix + "rest"
 
 // IsSQS reports whether the queue was created as an SQS queue. Neither its attributes nor a purge change that.
 func IsSQS(q domain.Queue) bool {
-	onlyPurged := len(q.SQS) == 1 && q.SQS[domain.SQSForgot] != ""
+	onlyPurged := len(q.SQS) == 1 && q.DeduplicationEpoch() != ""
 	return q.SQS != nil && !onlyPurged && q.SQS[RESTKind] == ""
 }
 
@@ -80,7 +80,7 @@ func New(name string, given Attributes) (domain.NewQueue, error) {
 		q.Mode = domain.FIFO
 	}
 	if all[DeduplicationScope] == "messageGroup" { // a later change of the attribute has no effect
-		all[domain.SQSOnceOfGroup] = "true"
+		all[domain.SQSDeduplicatesPerGroup] = "true"
 	}
 	return q, nil
 }
