@@ -199,7 +199,7 @@ func (r *redrive) findSource(ctx context.Context, l domain.DeadLetter) (destinat
 		return noSource, err
 	case l.OfSubscription():
 		return r.toSubscription(ctx, q, record.Find(l.Group))
-	case r.Returns == domain.ToGroup:
+	case r.Requested().Target == domain.ToGroup:
 		return destination{queue: q, group: sqsGroupID(record)}, nil
 	}
 	return destination{queue: q}, nil

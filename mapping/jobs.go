@@ -161,10 +161,9 @@ func (js *jobs) start(id domain.JobID, j schema.Job, revision uint64) {
 const jobRetention = 7 * 24 * time.Hour
 
 func (s *session) jobOf(id domain.JobID, j schema.Job) domain.Job {
-	j.Request.Target = cmp.Or(j.Returns, j.Request.Target)
 	return domain.Job{
-		ID: id, State: j.State, Request: j.Request.Redrive,
-		Group: domain.GroupRef{QueueRef: domain.QueueRef{Project: s.store.ID, Queue: j.Queue}, Group: cmp.Or(j.Group, j.Backlog)},
+		ID: id, State: j.State, Request: j.Requested(),
+		Group: domain.GroupRef{QueueRef: domain.QueueRef{Project: s.store.ID, Queue: j.Queue}, Group: j.SourceGroup()},
 		Total: j.Total, Moved: j.Moved, Skipped: j.Skipped, Failed: j.Failed, Problem: j.Problem, FilterErrors: j.FilterErrors,
 		Created: time.UnixMilli(j.Created), Updated: time.UnixMilli(j.Updated),
 	}

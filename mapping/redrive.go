@@ -61,15 +61,9 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	slices.Sort(req.Sequences)
 	req.Sequences = slices.Compact(req.Sequences)
 	now := time.Now().UnixMilli()
-	r.wanted, r.Job = wanted, schema.Job{
-		Queue: r.ref.Queue, Group: r.ref.Group, Request: schema.JobRequest{Redrive: req}, State: domain.JobRunning, Owner: b.Node.Name(), Created: now, Updated: now,
-	}
-	if req.Holder != nil {
-		r.Backlog, r.Group, r.Request.Queued = r.Group, "", true
-		if req.Target != domain.ToOther {
-			r.Returns, r.Request.Target = req.Target, domain.ToSources
-		}
-	}
+	r.wanted = wanted
+	r.Job = schema.Job{Queue: r.ref.Queue, State: domain.JobRunning, Owner: b.Node.Name(), Created: now, Updated: now}
+	r.SetRedrive(r.ref.Group, req)
 	if err := r.measureChosen(ctx, req.IDs); err != nil {
 		return domain.Job{}, store.ToError(err)
 	}
@@ -149,7 +143,7 @@ type redrive struct {
 	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is unconfirmed.
 	unremoved []uint64
 	inFlight  int64     // how many of the skipped dead letters were selected, but unavailable
-	task      moveTask  // state of an SQS move task; used only if Request.Queued is set without a holder
+	task      moveTask  // used only by a schema.MoveTask
 	held      heldState // used only with Request.Holder
 }
 
@@ -354,7 +348,7 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 			r.inFlight++
 		}
 		return false, nil
-	case r.Returns == "":
+	case !r.ReturnsToSources():
 		return true, nil
 	}
 	to, err := r.sourceOf(ctx, *m.Dead)

@@ -31,11 +31,11 @@ import (
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
-	r.ref = domain.GroupRef{QueueRef: domain.QueueRef{Project: r.s.store.ID, Queue: r.Queue}, Group: cmp.Or(r.Group, r.Backlog)}
+	r.ref = domain.GroupRef{QueueRef: domain.QueueRef{Project: r.s.store.ID, Queue: r.Queue}, Group: r.SourceGroup()}
 	if err := r.countRemoved(ctx); err != nil {
 		return 0, err
 	}
-	if r.Request.Queued && r.Request.Holder == nil {
+	if r.Kind() == schema.MoveTask {
 		return r.moveQueued(ctx)
 	}
 	if r.wanted == nil {
@@ -111,7 +111,7 @@ func (r *redrive) countRemoved(ctx context.Context) error {
 
 // findRemoved returns a function that reports whether a dead letter is gone. It covers the batch that begins at a sequence.
 func (r *redrive) findRemoved(ctx context.Context, first uint64) (func(seq uint64) bool, error) {
-	if !r.Request.Queued {
+	if r.Kind() == schema.GroupRedrive {
 		left, err := r.s.store.Account.ScanToEnd(ctx, schema.DeadStream, schema.DeadFilter(r.ref), first, redriveBatch, browse.BatchBytes)
 		return func(seq uint64) bool {
 			return !slices.ContainsFunc(left, func(f jsclient.Message) bool { return f.Seq == seq })
@@ -157,7 +157,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.SeqRanges
 	switch {
 	case err != nil || len(chosen) == 0:
 		return false, err
-	case r.Returns != "":
+	case r.ReturnsToSources():
 		return r.storeInSources(ctx, chosen)
 	case r.target != nil:
 		return r.storeAt(ctx, destination{queue: r.target}, chosen, nil)

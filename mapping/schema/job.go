@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 
 	"dms/mapping/domain"
@@ -25,7 +26,7 @@ type Job struct {
 	Created int64           `json:"created"` // creation time of the job, in Unix milliseconds
 	Updated int64           `json:"updated"`
 
-	// In a job with a Holder, Backlog replaces Group, and the request's target is Queued and ToSources instead of Returns.
+	// Backlog and Returns hold the group and the target of a HolderRedrive; see SetRedrive. Read them with SourceGroup and Requested.
 	Backlog domain.GroupID `json:"backlog,omitempty"`
 	Returns domain.Target  `json:"returns,omitempty"` // ToGroup or ToQueue
 
@@ -37,6 +38,57 @@ type Job struct {
 
 	stored.UnknownFields
 }
+
+// JobKind says which messages a job moves.
+type JobKind int
+
+const (
+	GroupRedrive  JobKind = iota // the dead letters that a consumer group stores
+	HolderRedrive                // the dead letters in a dead-letter queue, selected as for a GroupRedrive
+	MoveTask                     // the messages that SQS clients would receive from a queue (StartMessageMoveTask)
+)
+
+// SetRedrive records the request of a GroupRedrive or a HolderRedrive, and the group from which it reads.
+//
+// Release 0.8.0 reads jobs, but knows no HolderRedrive. Such a job is therefore stored in the form of a MoveTask without a group:
+// the request is marked as Queued, the group is in Backlog, and a target in the source queues is in Returns.
+func (j *Job) SetRedrive(group domain.GroupID, req domain.Redrive) {
+	j.Request = JobRequest{Redrive: req}
+	if req.Holder == nil {
+		j.Group = group
+		return
+	}
+	j.Backlog = group
+	j.Request.Queued = true
+	if req.Target != domain.ToOther {
+		j.Returns = req.Target
+		j.Request.Target = domain.ToSources
+	}
+}
+
+// Kind returns which messages the job moves.
+func (j Job) Kind() JobKind {
+	switch {
+	case !j.Request.Queued:
+		return GroupRedrive
+	case j.Request.Holder != nil:
+		return HolderRedrive
+	}
+	return MoveTask
+}
+
+// SourceGroup returns the consumer group of Queue whose dead letters or backlog the job moves.
+func (j Job) SourceGroup() domain.GroupID { return cmp.Or(j.Group, j.Backlog) }
+
+// Requested returns the job's request with the target that its caller has chosen.
+func (j Job) Requested() domain.Redrive {
+	req := j.Request.Redrive
+	req.Target = cmp.Or(j.Returns, req.Target)
+	return req
+}
+
+// ReturnsToSources reports whether the job is a HolderRedrive that returns each dead letter to the queue or group that it came from.
+func (j Job) ReturnsToSources() bool { return j.Returns != "" }
 
 // JobRequest holds a job's immutable parameters. It keeps the original JSON, because an older node that takes over would drop fields.
 type JobRequest struct {
