@@ -49,7 +49,7 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 		},
 		"no labels": {
 			`{"messages":[{"body":"","tags":[],"delay_time":-0.5,"attributes":{}}]}`,
-			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":"","attributes":{}}`), NoDelay: true}}},
+			sendRequest{emptyBody: 1, messages: []domain.Message{{Payload: []byte(`{"body":"","attributes":{}}`), NoDelay: true}}},
 		},
 	} {
 		got, err := parseSend([]byte(c.body))
