@@ -30,7 +30,7 @@ var migrationSteps = []struct{ file, place string }{
 	{"mapping/migrate/migrate.go", `revision, err = p.Records.Put(`},
 	{"mapping/migrate/schedules.go", `if _, err := p.Account.Publish(`},
 	{"mapping/migrate/schedules.go", `return p.Account.Remove(`},
-	{"mapping/migrate/streams.go", `if err := p.UpdateStream(`},
+	{"mapping/migrate/streams.go", `if err := p.Streams.UpdateStream(`},
 }
 
 // Each start is killed one step later than the previous one.
