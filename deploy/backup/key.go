@@ -98,6 +98,7 @@ func (k *Key) decrypt(data []byte) ([]byte, error) {
 
 func (k *Key) encryptJSON(value any) ([]byte, error) {
 	var out bytes.Buffer
+	//lint:ignore SA1019 The backup format uses S2.
 	err := k.encrypt(&out, s2.Encode(nil, jsclient.JSON(value)))
 	return out.Bytes(), err
 }

@@ -41,6 +41,7 @@ func (m manifest) encode(key *Key) (part Part, data []byte, err error) {
 			return part, nil, err
 		}
 	}
+	//lint:ignore SA1019 The backup format uses S2.
 	data = s2.Encode(nil, jsclient.JSON(m))
 	part.Sum = sum(data)
 	return part, data, nil
@@ -49,6 +50,7 @@ func (m manifest) encode(key *Key) (part Part, data []byte, err error) {
 // contentID returns the Part.contentID of the stored manifest.
 func (m manifest) contentID(key *Key) string {
 	m.Summary = nil // it derives from the rest
+	//lint:ignore SA1019 The backup format uses S2.
 	return key.contentID(sum(s2.Encode(nil, jsclient.JSON(m))))
 }
 
