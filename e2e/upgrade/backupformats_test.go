@@ -135,9 +135,13 @@ func TestTheBackupOfAReleaseIsRestoredWhole(t *testing.T) {
 			runCLI(t, before, p, folder, "backup", "--to", backup)
 			must(t, p.Stop(t.Context()))
 
+			restore := []string{"restore", "--from", backup}
+			if name > plainRelease { // its backup is encrypted, and the new cluster has other keys
+				restore = append(restore, "--backup-keys", filepath.Join(folder, "keys"))
+			}
 			folder = t.TempDir()
 			p = startDev(t, present, folder)
-			runCLI(t, present, p, folder, "restore", "--from", backup)
+			runCLI(t, present, p, folder, restore...)
 			c = firstCustomer(t, p)
 			c.expect(false, billing+"/deadletters"+usual, "dead")
 			c.expect(true, billing+"/messages"+usual, "in flight", "waiting", "delayed")
