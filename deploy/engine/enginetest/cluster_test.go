@@ -111,6 +111,23 @@ func TestLeadershipTransferCoversAllGroups(t *testing.T) {
 	}
 	c.WaitReady(t)
 	m := c.Local().Server(c.WaitStreamLeader(t, p.ID, name(0)))
+	// A new group needs only two of its three replicas. The third learns of the leader from the next heartbeat.
+	Wait(t, func() string {
+		groups, err := m.Raftz(account)
+		if err != nil {
+			return err.Error()
+		}
+		withLeader := 0
+		for _, g := range groups[account] {
+			if g.Leader != "" {
+				withLeader++
+			}
+		}
+		if withLeader != 2*streams {
+			return fmt.Sprintf("the member knows the leaders of %d groups, want %d", withLeader, 2*streams)
+		}
+		return ""
+	})
 	if err := m.HandOver(t.Context()); err != nil {
 		t.Fatal(err)
 	}
