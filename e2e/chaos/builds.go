@@ -1,7 +1,9 @@
 package chaos
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
 	"dms/e2e/overlay"
@@ -55,4 +57,11 @@ func changes(name string) []overlay.Change {
 func goRoot() string {
 	out, _ := exec.Command("go", "env", "GOROOT").Output()
 	return strings.TrimSpace(string(out))
+}
+
+// linkGoRoot returns a path in folder that can serve as GOROOT. The skewed build overlays package time, but the go command
+// accepts no overlay for a path in the module cache, where it keeps a downloaded toolchain. The toolchain's files stay unchanged.
+func linkGoRoot(folder string) (string, error) {
+	link := filepath.Join(folder, "goroot")
+	return link, os.Symlink(goRoot(), link)
 }

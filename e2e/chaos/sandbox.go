@@ -84,6 +84,13 @@ func enter(builds []string) (code int, err error) {
 
 // buildAll makes builds of the service, each in a folder of its name.
 func buildAll(ctx context.Context, folder string, builds []string) error {
+	root, err := linkGoRoot(folder)
+	if err != nil {
+		return err
+	}
+	if err := os.Setenv("GOROOT", root); err != nil {
+		return err
+	}
 	for _, name := range builds {
 		into := filepath.Join(folder, name)
 		if err := os.Mkdir(into, 0o700); err != nil {
