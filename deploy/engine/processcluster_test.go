@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -283,6 +284,7 @@ func suspectLeadersUnderLoad(t *testing.T, pause time.Duration) {
 	c := startProcessCluster(t)
 	c.create(t, streams)
 	stored := make([]map[uint64]string, streams)
+	var confirmations [streams]atomic.Int64
 	load, stop := context.WithCancel(t.Context())
 	var senders sync.WaitGroup
 	defer func() { stop(); senders.Wait() }()
@@ -293,11 +295,24 @@ func suspectLeadersUnderLoad(t *testing.T, pause time.Duration) {
 				text := fmt.Sprintf("%d.%d", i, n)
 				if sequence, ok := c.publish(load, i, text); ok {
 					stored[i][sequence] = text
+					confirmations[i].Add(1)
 				}
 				time.Sleep(pause)
 			}
 		})
 	}
+	awaitConfirmations := func(when string) {
+		for i := range streams {
+			before := confirmations[i].Load()
+			enginetest.Wait(t, func() string {
+				if confirmations[i].Load() == before {
+					return fmt.Sprintf("stream %d confirms no message %s", i, when)
+				}
+				return ""
+			})
+		}
+	}
+	awaitConfirmations("before the faults")
 	names := []string{engine.LocalName(0), engine.LocalName(1), engine.LocalName(2)}
 	for round := range 6 { // each server is suspected in turn, the third by both peers at once
 		var all sync.WaitGroup
@@ -321,12 +336,10 @@ func suspectLeadersUnderLoad(t *testing.T, pause time.Duration) {
 		t.Fatal(err)
 	}
 	time.Sleep(2 * time.Second)
+	awaitConfirmations("after the faults")
 	stop()
 	senders.Wait()
 	for i, confirmed := range stored {
-		if len(confirmed) == 0 {
-			t.Errorf("stream %d has taken nothing", i)
-		}
 		var s jetstream.Stream
 		enginetest.Wait(t, func() (failed string) {
 			var err error
