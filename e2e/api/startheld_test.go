@@ -33,9 +33,12 @@ func TestStartHeld(t *testing.T) {
 		c.Crash(t, i)
 	}
 	f.await("the message is due", func() any { return time.Now().After(due) }, true)
-	setting(2) // the other nodes learn it from this one
-	c.StartAll(t)
-	held(true, 0, 1, 2)
+	// The other nodes learn the setting from this one. They must not form a quorum before they have a route to it, so one starts later.
+	setting(2)
+	c.StartAll(t, 1)
+	held(true, 0, 2)
+	c.Restart(t, 1)
+	held(true, 1)
 	f.rest = f.onNode(0)
 	f.awaitText("/health", `"health":"held"`)
 	f.awaitText(queue+"/messages", "pending")
