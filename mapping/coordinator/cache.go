@@ -31,6 +31,7 @@ const (
 type messageCache struct {
 	bodies     map[uint64]body // by sequence
 	meanSize   int             // of the payloads of the latest read, in bytes
+	lastBatch  int             // messages in the latest delivery
 	used       bool            // a batch was delivered since the last sweep
 	refillFrom uint64          // the first sequence that was read but did not fit into the cache; 0 if none
 }

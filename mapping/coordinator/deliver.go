@@ -43,6 +43,7 @@ func (g *servedGroup) grantBatch(buf *readBuffer, p *poll, deadline int64) Lease
 	id := p.request.Batch.number()
 	all, _ := buf.Leased(id)
 	out := buf.leasedBatch(p, id, all, deadline)
+	out.Messages, buf.cache.lastBatch = make([]leasedMessage, 0, len(all)), len(all)
 	for _, d := range all {
 		out.Messages = append(out.Messages, leasedMessage{d, buf.cache.bodies[d.Seq].Message})
 		buf.dropBody(d.Seq)

@@ -42,6 +42,7 @@ type feed struct {
 
 	exists      bool         // as far as this feed knows
 	replace     bool         // the consumer has to be deleted and created
+	move        bool         // the consumer has to be moved to this node
 	pullFailed  bool         // a pull has failed, so the next attempt is delayed
 	positioning bool         // position is running
 	puller      *pull.Puller // nil while the consumer's position is unknown
@@ -56,7 +57,8 @@ type feed struct {
 	missed   uint64 // a sequence that a direct read got first, and that the consumer has not reached since
 	missedAt time.Time
 
-	acks feedAcks
+	acks      feedAcks
+	placement placement
 }
 
 func (m *Manager) durableOf(ref domain.GroupRef) pull.Consumer {
@@ -137,7 +139,7 @@ func (f *feed) tick() {
 		if !f.pulling() {
 			f.consumer.KeepAlive()
 		}
-		f.gaps = 0
+		f.gaps, f.placement.load = 0, 0
 		f.ticker.Reset(feedTick)
 	}
 }
@@ -185,6 +187,9 @@ func (f *feed) demand() {
 		f.replace, f.late, f.gaps = true, true, 0
 		f.startPositioning()
 	case f.pulling():
+	case f.placement.wantsMove(time.Now()):
+		f.move, f.late = true, true
+		f.startPositioning()
 	case f.puller == nil || f.next != f.buffer.ReadFrom():
 		f.startPositioning()
 	default:
@@ -193,7 +198,7 @@ func (f *feed) demand() {
 		if f.tooLarge || f.buffer.cache.meanSize > domain.MaxMessageSize/2 {
 			f.puller.PullOne()
 		} else {
-			f.puller.Pull(messagesPerRead)
+			f.puller.Pull(f.buffer.pullSize())
 		}
 	}
 }
@@ -221,8 +226,8 @@ func (f *feed) startPositioning() {
 	})
 }
 
-// position creates the consumer if necessary, and resets it to the group state's read position. While it runs, it owns exists,
-// replace and pullFailed. The caller does not hold Coordinator.mu.
+// position creates or moves the consumer if necessary, and resets it to the group state's read position. While it runs, it owns
+// exists, replace, move and pullFailed. The caller does not hold Coordinator.mu.
 func (f *feed) position() error {
 	c := f.buffer.group.coord
 	if f.pullFailed && !tick.Sleep(f.ctx, time.Second) {
@@ -230,9 +235,16 @@ func (f *feed) position() error {
 	}
 	f.pullFailed = false
 	var notCreated error // the reset can still succeed, since it needs no metadata leader
-	if !f.exists || f.replace {
+	switch {
+	case !f.exists || f.replace:
 		notCreated = f.consumer.Create(f.ctx, f.replace)
+		c.locked(func() { f.placement.recordReplaced(time.Now()) })
+	case f.move:
+		var here bool
+		here, notCreated = f.consumer.MoveHere(f.ctx)
+		c.locked(func() { f.placement.recordMove(here, time.Now()) })
 	}
+	f.move = false
 	var from uint64
 	c.locked(func() { from = f.buffer.ReadFrom() })
 	pending, err := f.consumer.Reset(f.ctx, from)
@@ -274,6 +286,7 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 	}
 	if len(got.Messages) > 0 {
 		f.accept(got, verdicts)
+		f.placement.recordDelivered(got.Messages)
 	}
 	if f.late = got.Failed; got.Failed {
 		f.exists, f.pullFailed = false, true

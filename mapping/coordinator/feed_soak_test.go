@@ -4,12 +4,13 @@ package coordinator
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
-	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
@@ -17,22 +18,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 )
-
-// spareServer is the NATS server that neither test node is connected to.
-const spareServer = 2
-
-func (s testNode) placeDurableOnSpareServer(t *testing.T) {
-	t.Helper()
-	enginetest.Wait(t, func() string {
-		if err := s.durable().Create(t.Context(), true); err != nil {
-			return err.Error()
-		}
-		if on := s.awaitDurable(t, anyDurable).Cluster.Leader; on != engine.LocalName(spareServer) {
-			return "the consumer is on " + on
-		}
-		return ""
-	})
-}
 
 func TestTheConsumerLeavesAKilledNode(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
@@ -43,23 +28,17 @@ func TestTheConsumerLeavesAKilledNode(t *testing.T) {
 	a.passThroughDurable(t, "x")
 }
 
-func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
-	const body = "a body that is easy to find"
-	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
-	a.placeDurableOnSpareServer(t)
-	var last uint64
-	for range 10 {
-		last = a.store(t, body, messagesPerRead)
-	}
-	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.NumPending == last })
-	member, err := cluster.Local().Server(spareServer).Jsz(nil)
+// corruptReplica restarts a server with one bit changed in the middle of the queue's messages, which have the given body.
+func (s testNode) corruptReplica(t *testing.T, server int, body string) {
+	t.Helper()
+	member, err := cluster.Local().Server(server).Jsz(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.StopServer(t.Context(), spareServer); err != nil {
+	if err := cluster.StopServer(t.Context(), server); err != nil {
 		t.Fatal(err)
 	}
-	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", a.durable().Stream, "msgs", "1.blk"))
+	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", s.durable().Stream, "msgs", "1.blk"))
 	if len(blocks) != 1 {
 		t.Fatalf("found the blocks %v", blocks)
 	}
@@ -71,11 +50,86 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	if err := os.WriteFile(blocks[0], data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cluster.Restart(t, spareServer)
-	a.expect(t, body, 1, 1)
-	a.awaitLine(t, func(buf *readBuffer) bool { return buf.group.feed.puller != nil })
-	a.expect(t, body, 2, last)
-	a.passThroughDurable(t, body)
+	cluster.Restart(t, server)
+}
+
+const findableBody = "a body that is easy to find"
+
+// storeBacklog stores enough messages for a busy group, and returns the last sequence.
+func (s testNode) storeBacklog(t *testing.T) (last uint64) {
+	t.Helper()
+	for range 10 {
+		last = s.store(t, findableBody, messagesPerRead)
+	}
+	return last
+}
+
+func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	a.placeDurableOnSpareServer(t)
+	last := a.storeBacklog(t)
+	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.NumPending == last })
+	a.corruptReplica(t, spareServer, findableBody)
+	a.expect(t, findableBody, 1, 1)
+	a.awaitLine(t, func(buf *readBuffer) bool {
+		buf.group.feed.placement.notBefore = time.Now().Add(time.Hour) // the consumer stays on the corrupt replica
+		return buf.group.feed.puller != nil
+	})
+	a.expect(t, findableBody, 2, last)
+	a.passThroughDurable(t, findableBody)
+}
+
+// In the next two tests, node a coordinates the queue and so attracts the consumer to its replica. The polls come from node b.
+
+func TestAConsumerThatMovesToACorruptReplicaLosesNothing(t *testing.T) {
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	a.placeDurableOnSpareServer(t)
+	last := a.storeBacklog(t)
+	a.awaitReplicas(t, last)
+	a.corruptReplica(t, 0, findableBody)
+	a.expect(t, findableBody, 1, 1)
+	a.awaitLine(t, func(buf *readBuffer) bool { // the move precedes the corrupt message
+		buf.group.feed.placement.load, buf.group.feed.placement.notBefore = busyLoad, time.Time{}
+		if !buf.group.feed.placement.here {
+			buf.group.feed.demand()
+		}
+		return buf.group.feed.placement.here
+	})
+	b.expect(t, findableBody, 2, last)
+	a.passThroughDurable(t, findableBody)
+}
+
+func TestACoordinatorWithALaggingReplicaLosesNothing(t *testing.T) {
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	settled := a.attractDurable(t)
+	if err := cluster.StopServer(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	var last uint64
+	for range 10 {
+		last = b.storeBacklog(t)
+	}
+	if err := cluster.Local().Restart(0); err != nil { // the polls do not wait until it has caught up
+		t.Fatal(err)
+	}
+	defer cluster.WaitReady(t)
+	a.expect(t, findableBody, settled+1, settled+1)
+	b.expect(t, findableBody, settled+2, last)
+	if a.CoordinatorOf(a.q.Ref.Queue) == nil {
+		t.Error("the node with the lagging replica did not coordinate the queue")
+	}
+}
+
+// awaitReplicas waits until all replicas of the queue have the given number of messages.
+func (s testNode) awaitReplicas(t *testing.T, messages uint64) {
+	t.Helper()
+	enginetest.Wait(t, func() string {
+		info, err := s.Store.Account.Info(t.Context(), s.durable().Stream, nil)
+		if err != nil || info.State.Msgs != messages || slices.ContainsFunc(info.Cluster.Replicas, func(r *jetstream.PeerInfo) bool { return !r.Current || r.Lag > 0 }) {
+			return fmt.Sprintf("the stream is %+v, %v", info, err)
+		}
+		return ""
+	})
 }
 
 func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {

@@ -17,6 +17,8 @@ import (
 const (
 	// messagesPerRead is how many messages are read at once, and so about how many are cached for each active group.
 	messagesPerRead = 200
+	// batchesPerPull raises that for a group with large batches, whose polls would otherwise empty the cache during every pull.
+	batchesPerPull = 10
 	// keyedAhead is how many messages are cached for a FIFO queue with group keys, so that each key has some.
 	keyedAhead = 2000
 	// maxScanReads limits the consecutive reads that scan for other keys behind a backlog. The next poll continues the scan.

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/store"
 )
 
@@ -117,16 +118,21 @@ func (g *servedGroup) readAfterDelivery(buf *readBuffer) {
 func (buf *readBuffer) wantsReadAhead() bool {
 	switch {
 	case !buf.Keyed() || buf.group.forwarder != nil:
-		return len(buf.cache.bodies) < messagesPerRead/2 && buf.group.hasCapacity() && !buf.feedIsStarting()
+		return len(buf.cache.bodies) < buf.pullSize()/2 && buf.group.hasCapacity() && !buf.feedIsStarting()
 	case buf.isRoundRobin():
 		return true
 	}
 	return len(buf.cache.bodies) < keyedAhead && buf.group.hasCapacity()
 }
 
+// pullSize is how many messages the group requests from its consumer at once. Half as many are kept cached.
+func (buf *readBuffer) pullSize() int {
+	return max(min(batchesPerPull*buf.cache.lastBatch, buf.Capacity()/4, pull.MaxBatch), messagesPerRead)
+}
+
 // hasEnoughAhead reports whether the next batches of one group key need no read.
 func (buf *readBuffer) hasEnoughAhead() bool {
-	return len(buf.cache.bodies) >= messagesPerRead/2 || buf.group.cached >= buf.group.budget()/2
+	return len(buf.cache.bodies) >= buf.pullSize()/2 || buf.group.cached >= buf.group.budget()/2
 }
 
 // isScanning reports whether the poll has no messages yet, and no read has reached the end of the stream since it arrived.

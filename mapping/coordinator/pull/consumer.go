@@ -47,15 +47,19 @@ func (c Consumer) api(verb string) string {
 
 // Create succeeds if the consumer exists. With replace it deletes the consumer first, so that JetStream chooses a node again.
 func (c Consumer) Create(ctx context.Context, replace bool) error {
+	_, err := c.create(ctx, replace)
+	return err
+}
+
+func (c Consumer) create(ctx context.Context, replace bool) (jetstream.Consumer, error) {
 	if err := c.Creating.Acquire(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	defer c.Creating.Release()
 	if replace {
 		c.Delete(ctx)
 	}
-	_, err := c.JS.CreateConsumer(ctx, c.Stream, c.Config())
-	return err
+	return c.JS.CreateConsumer(ctx, c.Stream, c.Config())
 }
 
 // Delete ignores errors: it takes effect without a reply if the consumer's node is down, and an unused consumer expires anyway.

@@ -1,7 +1,6 @@
 package pull
 
 import (
-	"context"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -11,12 +10,13 @@ import (
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
-	"golang.org/x/sync/semaphore"
-	"golang.org/x/time/rate"
 )
 
 // Expiry limits how long a pull stays outstanding, and so how long that of a former coordinator can take messages.
 const Expiry = 30 * time.Second
+
+// MaxBatch is the most messages that the embedded servers allow in one pull.
+const MaxBatch = 1000
 
 // Result is what a pull delivered until it ended or the consumer had no more messages.
 type Result struct {
@@ -101,57 +101,4 @@ func (p *Puller) collect(m *nats.Msg) {
 	p.got.Messages = append(p.got.Messages, jsclient.Message{
 		Seq: meta.Sequence.Stream, Subject: m.Subject, Header: m.Header, Stored: meta.Timestamp.UTC(), Payload: m.Data,
 	})
-}
-
-const (
-	// MaxCreating is the number of consumers that one node creates at a time.
-	MaxCreating = 16
-	// projectCreating is how many of those one project holds or waits for.
-	projectCreating = MaxCreating / 2
-	// After a burst, a node creates consumers at createRate per second.
-	createBurst = 100
-	createRate  = 3
-)
-
-// A Throttle limits the load that one node's consumers put on the cluster's metadata. Every node applies each creation,
-// and thousands of them at once delay the heartbeats of all streams.
-type Throttle struct {
-	slots *semaphore.Weighted
-	rate  *rate.Limiter // of a node
-	node  *Throttle     // of a share
-}
-
-// NewThrottle returns a throttle with its whole burst available.
-func NewThrottle() *Throttle {
-	return &Throttle{slots: semaphore.NewWeighted(MaxCreating), rate: rate.NewLimiter(createRate, createBurst)}
-}
-
-// Share returns the throttle of one project, so that other projects do not wait behind all of its consumers.
-func (t *Throttle) Share() *Throttle {
-	return &Throttle{slots: semaphore.NewWeighted(projectCreating), node: t}
-}
-
-// Acquire waits until the caller may create a consumer. The caller then calls Release.
-func (t *Throttle) Acquire(ctx context.Context) error {
-	if err := t.slots.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	var err error
-	if t.node != nil {
-		err = t.node.Acquire(ctx)
-	} else {
-		// Only the holders of a slot reserve a token, so cancelled callers cannot delay later ones for long.
-		err = t.rate.Wait(ctx)
-	}
-	if err != nil {
-		t.slots.Release(1)
-	}
-	return err
-}
-
-func (t *Throttle) Release() {
-	if t.node != nil {
-		t.node.Release()
-	}
-	t.slots.Release(1)
 }

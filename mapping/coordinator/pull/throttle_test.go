@@ -26,6 +26,18 @@ func TestThrottleAllowsABurstAndThenItsRate(t *testing.T) {
 	})
 }
 
+func TestMovesLeaveHalfOfTheBurstToNewGroups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		share, moves := NewThrottle().Share(), 0
+		for ; share.HasSpare() && share.Acquire(t.Context()) == nil; moves++ {
+			share.Release()
+		}
+		if moves != createBurst/2 {
+			t.Errorf("the throttle allowed %d moves at once, want %d", moves, createBurst/2)
+		}
+	})
+}
+
 func TestAProjectDoesNotWaitBehindAllConsumersOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, begin := NewThrottle(), time.Now()
