@@ -107,10 +107,11 @@ func (b *Broker) withGroup(ctx context.Context, ref domain.GroupRef, f func(*ses
 
 // openHandles decrypts all receipt handles, and sets an error on each entry that is invalid for this request.
 func (b *Broker) openHandles(ref domain.GroupRef, kind domain.Kind, acks []domain.Ack, now time.Time) []*ackEntry {
-	all := make([]*ackEntry, len(acks))
+	all, entries, handles := make([]*ackEntry, len(acks)), make([]ackEntry, len(acks)), b.sealer.For(ref.Project)
 	for i, a := range acks {
-		r, err := b.sealer.Open(ref.Project, a.Handle)
-		e := &ackEntry{Receipt: r, Ack: a, index: i, expires: r.Deadline}
+		r, err := handles.Open(a.Handle)
+		e := &entries[i]
+		*e = ackEntry{Receipt: r, Ack: a, index: i, expires: r.Deadline}
 		switch {
 		case err != nil:
 			e.err = errcode.Wrap(errcode.HandleInvalid, err)
@@ -120,7 +121,7 @@ func (b *Broker) openHandles(ref domain.GroupRef, kind domain.Kind, acks []domai
 			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(coordinator.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
 			e.err = coordinator.ErrHandleExpired
-		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Index == r.Index }):
+		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Index == r.Index && o.Batch == r.Batch }):
 			e.err = errcode.Errorf(errcode.HandleInvalid, "the handler appears twice in the request")
 		}
 		all[i] = e
@@ -231,8 +232,9 @@ func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Ki
 			return store.ToError(err)
 		}
 		b.recordExtended(all)
+		sealer := b.sealer.For(ref.Project)
 		for i, e := range all {
-			handles[i] = b.sealer.Seal(e.Receipt)
+			handles[i] = sealer.Seal(e.Receipt)
 		}
 		return nil
 	})

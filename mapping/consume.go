@@ -123,6 +123,7 @@ func (s *session) pollRequest(ctx context.Context, q *store.Queue, batch coordin
 	request := coordinator.ConsumeRequest{
 		Group: batch.Group, Kind: batch.Kind, Batch: batch.Batch,
 		Limit: req.Max, AckWait: req.AckWait, ReleaseOnTimeout: req.ReleaseOnTimeout, Attempt: attemptHash(ctx, req.Attempt),
+		Binary: true, Bare: !req.Meta,
 	}
 	if req.Kind == domain.Dead {
 		if _, err := s.store.Group(ctx, q, batch.Group); err != nil { // it may have been deleted while an earlier poll waited
@@ -223,14 +224,15 @@ func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator
 		Ref: ref, Kind: got.Kind, Batch: batch.Batch.Bytes(), Size: byte(len(got.Messages)),
 		Node: s.b.Node.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
-	seal := s.b.sealer.Seal
+	handles := s.b.sealer.For(ref.Project)
+	seal := handles.Seal
 	if got.Origin.Batch != 0 {
 		// Every response to the attempt has the same handles, so they hold nothing that differs between its polls.
 		// A retry moves the deadline, so only the coordinator checks it.
 		r.Batch, r.Node = [16]byte{}, [8]byte{}
 		binary.BigEndian.PutUint64(r.Batch[:], got.Origin.Batch)
 		r.Deadline = time.UnixMilli(got.Origin.At).Add(domain.MaxHold)
-		seal = s.b.sealer.SealRepeatably
+		seal = handles.SealRepeatably
 	}
 	q.Restored.Load().Stamp(&r)
 	out := domain.Batch{ID: r.BatchKey(), Deliveries: make([]domain.Delivery, len(got.Messages))}

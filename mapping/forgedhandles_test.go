@@ -68,21 +68,21 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 			random[0], random[1] = sealed[0], sealed[1] // keep a valid version and key ID
 			try(domain.Handle(base64.RawURLEncoding.EncodeToString(random)), errcode.HandleInvalid)
 		}
-		open, err := f.b.sealer.Open(f.p.ID, good[0].Handle)
+		open, err := f.b.sealer.For(f.p.ID).Open(good[0].Handle)
 		if err != nil {
 			t.Fatal(err)
 		}
 		expired := open
 		expired.Deadline = time.Now().Add(-time.Millisecond)
-		try(f.b.sealer.Seal(expired), errcode.HandleInvalid)
+		try(f.b.sealer.For(f.p.ID).Seal(expired), errcode.HandleInvalid)
 		kind := open
 		kind.Kind = domain.Dead
-		try(f.b.sealer.Seal(kind), errcode.HandleOfOtherKind)
+		try(f.b.sealer.For(f.p.ID).Seal(kind), errcode.HandleOfOtherKind)
 		rotated, err := seal.New([]seal.Key{{ID: 1, Secret: [32]byte{9}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		try(schema.Sealer{Sealer: rotated}.Seal(open), errcode.HandleInvalid)
+		try(schema.Sealer{Sealer: rotated}.For(f.p.ID).Seal(open), errcode.HandleInvalid)
 
 		if d := cmp.Diff(before, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after the forgeries (-want +got):\n%s", d)

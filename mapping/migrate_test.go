@@ -57,7 +57,7 @@ func TestConsumersAndCursorsAreImported(t *testing.T) {
 			others.Go(func() { other.MigrateAll(t.Context(), []tenancy.ProjectID{f.p.ID}) })
 		}
 		s, _ = f.opened(t)
-		handle := b.sealer.Seal(schema.Receipt{
+		handle := b.sealer.For(f.p.ID).Seal(schema.Receipt{
 			Ref: group, Kind: domain.Live, Batch: batch, Index: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
 		})
 		first := live(10, 5*time.Second)

@@ -175,11 +175,11 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 	var repeated int
 	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, rejected, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
-		all := make([]*ackEntry, len(uses))
+		all, handles := make([]*ackEntry, len(uses)), b.sealer.For(ref.Project)
 		rejected = make([]error, len(uses))
 		for i, u := range uses {
 			all[i] = &ackEntry{index: i}
-			if all[i].Receipt, err = b.sealer.Open(ref.Project, u.Handle); err != nil || all[i].Ref != ref {
+			if all[i].Receipt, err = handles.Open(u.Handle); err != nil || all[i].Ref != ref {
 				all[i].err = errcode.Wrap(errcode.HandleOfOther, err)
 			} else if q.Restored.Load().Outdates(all[i].Receipt) {
 				all[i].err = errcode.Errorf(errcode.HandleInvalid, "the receipt handle was issued before the queue was restored")

@@ -145,7 +145,17 @@ var kindNames = map[jsontext.Kind]string{
 // readValue runs before the library reads a value into the pointer v, and returns errors.ErrUnsupported to let it continue. It
 // checks the value's type, and accepts what clients of the original API send: numbers in strings, and [] for an empty object.
 func readValue(d *jsontext.Decoder, v any) error {
-	kind, target := d.PeekKind(), reflect.ValueOf(v).Elem()
+	kind := d.PeekKind()
+	if kind == '"' { // most values are strings, and the library would call this function again for the target of a pointer
+		switch v := v.(type) {
+		case *string:
+			return readString(d, v)
+		case **string:
+			*v = new(string)
+			return readString(d, *v)
+		}
+	}
+	target := reflect.ValueOf(v).Elem()
 	parent, _ := d.StackIndex(d.StackDepth())
 	_, custom := v.(jsonv2.UnmarshalerFrom)
 	raw, isRaw := v.(*json.RawMessage)
@@ -182,6 +192,12 @@ func readValue(d *jsontext.Decoder, v any) error {
 		return errors.ErrUnsupported
 	}
 	return fmt.Errorf("must be %s, not %s", kindNames[want], kindNames[kind])
+}
+
+func readString(d *jsontext.Decoder, s *string) error {
+	token, err := d.ReadToken()
+	*s = token.String()
+	return err
 }
 
 // readArray reads the first MaxElements+1 elements of an array, and skips the rest.

@@ -2,12 +2,14 @@ package rest
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"dms/facade/api"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/scratch"
 )
 
 // Limits of the consume parameters, in seconds.
@@ -21,8 +23,13 @@ func (a *Adapter) consume(c *middleware.Call, kind domain.Kind) error {
 	if err != nil {
 		return err
 	}
-	return a.svc.Deliver(c, rec, func(all []domain.Delivery) error {
-		return middleware.WriteJSON(c.Writer, http.StatusOK, appendDeliveries(all, kind))
+	return a.svc.Deliver(c, rec, func(all []domain.Delivery) (err error) {
+		scratch.Use(func(body []byte) []byte {
+			body = appendDeliveries(body, all, kind)
+			err = middleware.WriteJSON(c.Writer, http.StatusOK, body)
+			return body
+		})
+		return err
 	})
 }
 
@@ -63,13 +70,12 @@ func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) 
 }
 
 // appendDeliveries encodes a list of api.Delivery. It copies the stored payloads unchanged.
-func appendDeliveries(deliveries []domain.Delivery, kind domain.Kind) []byte {
+func appendDeliveries(dst []byte, deliveries []domain.Delivery, kind domain.Kind) []byte {
 	size := len(`[]`)
 	for _, d := range deliveries {
 		size += len(`{"message":,"handler":""},`) + len(d.Payload) + len(d.Handle)
 	}
-	dst := make([]byte, 0, size)
-	dst = append(dst, '[')
+	dst = append(slices.Grow(dst, size), '[')
 	for i, d := range deliveries {
 		if i > 0 {
 			dst = append(dst, ',')

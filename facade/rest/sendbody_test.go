@@ -219,6 +219,6 @@ func BenchmarkAppendDeliveries(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		appendDeliveries(deliveries, domain.Dead)
+		appendDeliveries(nil, deliveries, domain.Dead)
 	}
 }

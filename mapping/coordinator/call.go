@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/scratch"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
 
@@ -118,7 +118,8 @@ func callLocal[Q, A any](ctx context.Context, c *Coordinator, op method[Q, A], r
 
 // callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
 func callNode[Q, A any](ctx context.Context, m *Manager, q *store.Queue, node string, op method[Q, A], request Q, id string) (result A, err error) {
-	r := peer.Request{Queue: q.Ref, Method: op.name, Body: jsclient.JSON(request)}
+	l := m.lookupOf(q.Ref.Queue)
+	r := peer.Request{Queue: q.Ref, Method: op.name, Body: op.encodeRequest(request, l.binaryNode.Load() == node)}
 	if op.once {
 		r.ID = id
 	}
@@ -127,10 +128,14 @@ func callNode[Q, A any](ctx context.Context, m *Manager, q *store.Queue, node st
 	}
 	body, stale, err := m.node.peers.Call(ctx, node, r)
 	if stale {
-		m.lookupOf(q.Ref.Queue).node.CompareAndSwap(node, "")
+		l.node.CompareAndSwap(node, "")
 	}
 	if err == nil {
-		err = op.decode(body, &result)
+		err = op.decodeResponse(body, &result)
+	}
+	if err == nil && op.binary != nil && *op.binary.offer(&result) {
+		*op.binary.offer(&result) = false
+		l.binaryNode.Store(node)
 	}
 	return result, err
 }
@@ -190,7 +195,7 @@ func (n *Node) dispatch(in peer.Incoming) {
 
 func (op method[Q, A]) serveRemote(c *Coordinator, in peer.Incoming) {
 	var request Q
-	if err := json.Unmarshal(in.Body, &request); err != nil {
+	if err := op.decodeRequest(in.Body, &request); err != nil {
 		in.Reject(err)
 		return
 	}
@@ -200,10 +205,23 @@ func (op method[Q, A]) serveRemote(c *Coordinator, in peer.Incoming) {
 		}
 	}
 	op.handle(c, request, func(a A, err error) {
-		if err != nil {
-			in.Reject(err)
-			return
+		if op.binary != nil {
+			*op.binary.offer(&a) = true
 		}
-		in.Respond(op.encode(a))
+		switch {
+		case err != nil:
+			in.Reject(err)
+		case op.response == nil:
+			in.Respond(jsclient.JSON(a))
+		default:
+			// The caller may hold Coordinator.mu, or be the goroutine that dispatches the requests of all projects.
+			go c.try(func() { // not spawn, because a stopping node must still respond
+				scratch.Use(func(body []byte) []byte {
+					body = op.response.encode(body, request, a)
+					in.Respond(body)
+					return body
+				})
+			})
+		}
 	})
 }

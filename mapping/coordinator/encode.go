@@ -1,79 +1,126 @@
 package coordinator
 
 import (
-	"encoding/binary"
-	"encoding/json"
-	"errors"
+	"slices"
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/groupstate"
-	"dms/tenancy/storage/jsclient"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go"
 )
 
-// The response to a poll is the length of a JSON header, that header, and the unchanged payloads.
+// Every message that is delivered through another node is in the response to a poll, and in a SettleRequest. JSON would cost more
+// than the rest of that hop, so both have a binary encoding.
+// A node uses the encoding only after its peer has asked for it. Node names are new for each start, so that holds for the name.
 
-// grantHead is the JSON of LeasedBatch, without the payloads.
-type grantHead struct {
-	Kind     domain.Kind        `json:"kind"`
-	Gen      uint32             `json:"gen,omitempty"`
-	Deadline int64              `json:"deadline"`
-	Late     bool               `json:"late,omitempty"`
-	Messages []grantHeadMessage `json:"messages"`
-	Origin   LeaseOrigin        `json:"origin,omitzero"`
-}
+// binaryVersion is the first byte of a binary encoding. The JSON encodings begin with '{' or 0.
+const binaryVersion = 1
 
-type grantHeadMessage struct {
-	groupstate.Delivery
-	Subject string      `json:"subject"`
-	Header  nats.Header `json:"header,omitempty"`
-	Sent    time.Time   `json:"sent"`
-	Size    int         `json:"size"`
-}
+func isBinary(data []byte) bool { return len(data) > 0 && data[0] == binaryVersion }
 
-func encodeLeasedBatch(g LeasedBatch) []byte {
-	if len(g.Messages) == 0 && !g.Late {
-		return nil
+// appendLeasedBatch appends the response to a poll, in the encoding that the poll asks for.
+func appendLeasedBatch(dst []byte, request ConsumeRequest, batch LeasedBatch) []byte {
+	switch {
+	case len(batch.Messages) == 0 && !batch.Late:
+		return dst
+	case !request.Binary:
+		return appendLeasedJSON(dst, batch)
 	}
-	head, size := grantHead{Kind: g.Kind, Gen: g.Gen, Deadline: g.Deadline, Late: g.Late, Origin: g.Origin}, 0
-	for _, m := range g.Messages {
-		head.Messages = append(head.Messages, grantHeadMessage{m.Delivery, m.Found.Subject, m.Found.Header, m.Found.Stored, len(m.Found.Payload)})
-		size += len(m.Found.Payload)
-	}
-	text := jsclient.JSON(head)
-	out := make([]byte, 0, 4+len(text)+size)
-	out = binary.BigEndian.AppendUint32(out, uint32(len(text)))
-	out = append(out, text...)
-	for _, m := range g.Messages {
-		out = append(out, m.Found.Payload...)
-	}
-	return out
-}
-
-var errTruncated = errors.New("truncated response from another node")
-
-func decodeLeasedBatch(data []byte, g *LeasedBatch) error {
-	if len(data) == 0 {
-		return nil
-	}
-	if len(data) < 4 || uint64(len(data)) < 4+uint64(binary.BigEndian.Uint32(data)) {
-		return errTruncated
-	}
-	n := 4 + int(binary.BigEndian.Uint32(data))
-	var head grantHead
-	if err := json.Unmarshal(data[4:n], &head); err != nil {
-		return err
-	}
-	g.Kind, g.Gen, g.Deadline, g.Late, g.Origin = head.Kind, head.Gen, head.Deadline, head.Late, head.Origin
-	rest := data[n:]
-	for _, m := range head.Messages {
-		if m.Size < 0 || m.Size > len(rest) {
-			return errTruncated
+	const fixedSize, typicalHeaders = 48, 256
+	size := fixedSize
+	for _, m := range batch.Messages {
+		size += fixedSize + len(m.Found.Payload)
+		if !request.Bare {
+			size += typicalHeaders
 		}
-		g.Messages = append(g.Messages, leasedMessage{m.Delivery, jsclient.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
-		rest = rest[m.Size:]
 	}
-	return nil
+	w := encoder(slices.Grow(dst, size))
+	w.uint8(binaryVersion)
+	w.uint8(uint8(batch.Kind))
+	w.flags(batch.Late)
+	w.uint32(batch.Gen)
+	w.uint64(uint64(batch.Deadline))
+	w.uint64(batch.Origin.Batch)
+	w.uint64(uint64(batch.Origin.At))
+	w.uint32(uint32(len(batch.Messages)))
+	for _, m := range batch.Messages {
+		w.uint64(m.Seq)
+		w.uint32(uint32(m.Failures))
+		w.uint64(uint64(m.First))
+		w.uint64(uint64(m.Found.Stored.UnixNano()))
+		subject, header := m.Found.Subject, m.Found.Header
+		if request.Bare {
+			subject, header = "", nil
+			if trace := schema.TraceOf(m.Found); trace != "" {
+				header = nats.Header{schema.HeaderTrace: {trace}}
+			}
+		}
+		w.text(subject)
+		w.header(header)
+		w.bytes(m.Found.Payload)
+	}
+	return w
+}
+
+// decodeLeasedBatch decodes the response to a poll. The payloads remain part of data.
+func decodeLeasedBatch(data []byte, batch *LeasedBatch) error {
+	switch {
+	case len(data) == 0:
+		return nil
+	case !isBinary(data):
+		return decodeLeasedJSON(data, batch)
+	}
+	r := decoder{rest: data[1:]}
+	batch.Kind = domain.Kind(r.uint8())
+	r.flags(&batch.Late)
+	batch.Gen, batch.Deadline = r.uint32(), int64(r.uint64())
+	batch.Origin = LeaseOrigin{Batch: r.uint64(), At: int64(r.uint64())}
+	batch.Messages = make([]leasedMessage, r.count())
+	for i := range batch.Messages {
+		m := &batch.Messages[i]
+		m.Seq, m.Failures, m.First = r.uint64(), int(r.uint32()), int64(r.uint64())
+		m.Found.Seq, m.Found.Stored = m.Seq, time.Unix(0, int64(r.uint64())).UTC()
+		m.Found.Subject, m.Found.Header, m.Found.Payload = r.text(), r.header(), r.bytes()
+	}
+	return r.err
+}
+
+func encodeSettleRequest(request SettleRequest) []byte {
+	const deliverySize = 64
+	w := encoder(make([]byte, 0, deliverySize*(1+len(request.All))))
+	w.uint8(binaryVersion)
+	w.text(string(request.Group))
+	w.uint8(uint8(request.Kind))
+	w.flags(request.Each, request.Stopped, request.Again)
+	w.uint64(uint64(request.Ago))
+	w.uint32(uint32(len(request.All)))
+	for _, d := range request.All {
+		w.bytes(d.Batch.bytes[:d.Batch.size])
+		w.uint32(uint32(d.Index))
+		w.uint64(d.Seq)
+		w.uint32(d.Count)
+		w.uint32(d.Gen)
+		w.uint64(uint64(d.Until))
+		w.flags(d.Success, d.Release)
+		w.uint64(uint64(d.Delay))
+		w.text(d.Reason)
+	}
+	return w
+}
+
+func decodeSettleRequest(data []byte, request *SettleRequest) error {
+	r := decoder{rest: data[1:]}
+	request.Group, request.Kind = domain.GroupID(r.text()), domain.Kind(r.uint8())
+	r.flags(&request.Each, &request.Stopped, &request.Again)
+	request.Ago = time.Duration(r.uint64())
+	request.All = make([]Delivery, r.count())
+	for i := range request.All {
+		d := &request.All[i]
+		d.Batch.size = uint8(copy(d.Batch.bytes[:], r.bytes()))
+		d.Index, d.Seq, d.Count, d.Gen, d.Until = int(r.uint32()), r.uint64(), r.uint32(), r.uint32(), int64(r.uint64())
+		r.flags(&d.Success, &d.Release)
+		d.Delay, d.Reason = time.Duration(r.uint64()), r.text()
+	}
+	return r.err
 }

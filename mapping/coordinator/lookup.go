@@ -21,6 +21,7 @@ type coordinatorLookup struct {
 
 	turn        jsclient.Turn             // held during a lookup, and while a coordinator opens on this node
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
+	binaryNode  atomic.Value              // a string: the name of the last node that offered to accept binary requests
 	takingOver  atomic.Bool               // this node is taking the queue over
 	yieldsUntil atomic.Pointer[time.Time] // after a handover, this node leaves the queue to the others until then
 	lastSend    atomic.Int64              // when this node last began a send, Unix milliseconds

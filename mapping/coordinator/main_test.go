@@ -103,6 +103,7 @@ func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receiv
 	batch := NewBatchID()
 	got, err := Call(t.Context(), s.Manager, s.q, MethodReceive, ConsumeRequest{
 		Group: s.group, Kind: domain.Live, Batch: batch, Limit: maxCount, Wait: wait, AckWait: time.Minute, TagFilter: groupstate.TagFilter{Revision: 1},
+		Binary: true,
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)

@@ -22,8 +22,10 @@ type method[Q, A any] struct {
 	retry func(original Q, elapsed time.Duration, mayBeApplied bool) Q
 	// poll is set if the response may take long.
 	poll *pollOptions[Q]
-	// codec, if set, replaces JSON for the response.
-	codec *codec[A]
+	// response, if set, replaces JSON for a response that can be large. Its buffer is reused, so the method must not have once.
+	response *responseCodec[Q, A]
+	// binary, if set, replaces JSON for the requests to a node that accepts that.
+	binary *requestCodec[Q, A]
 }
 
 // pollOptions describe a request that waits at the coordinator.
@@ -33,16 +35,23 @@ type pollOptions[Q any] struct {
 	setSender   func(*Q, context.Context) // the context ends when the sending node is down
 }
 
-type codec[A any] struct {
-	encode func(A) []byte
+type responseCodec[Q, A any] struct {
+	encode func(dst []byte, request Q, response A) []byte
 	decode func([]byte, *A) error
+}
+
+type requestCodec[Q, A any] struct {
+	encode func(Q) []byte
+	decode func([]byte, *Q) error
+	offer  func(*A) *bool // returns the field of a response with which its node offers to accept the encoding
 }
 
 // The methods of a coordinator. A new one must also be listed in remoteMethods.
 var (
 	// MethodReceive polls for messages.
 	MethodReceive = method[ConsumeRequest, LeasedBatch]{
-		name: "consume", handle: whileOpen((*Coordinator).consume), retry: ConsumeRequest.retry, codec: &codec[LeasedBatch]{encodeLeasedBatch, decodeLeasedBatch},
+		name: "consume", handle: whileOpen((*Coordinator).consume), retry: ConsumeRequest.retry,
+		response: &responseCodec[ConsumeRequest, LeasedBatch]{appendLeasedBatch, decodeLeasedBatch},
 		poll: &pollOptions[ConsumeRequest]{
 			wait:        func(r ConsumeRequest) time.Duration { return r.Wait },
 			statusCheck: func(r ConsumeRequest) ConsumeRequest { r.Check = true; return r },
@@ -50,7 +59,10 @@ var (
 		},
 	}
 	// MethodSettle acknowledges, fails or releases deliveries.
-	MethodSettle = method[SettleRequest, settleResults]{name: "settle", handle: whileOpen((*Coordinator).settle), once: true, retry: SettleRequest.retry}
+	MethodSettle = method[SettleRequest, settleResults]{
+		name: "settle", handle: whileOpen((*Coordinator).settle), once: true, retry: SettleRequest.retry,
+		binary: &requestCodec[SettleRequest, settleResults]{encodeSettleRequest, decodeSettleRequest, func(r *settleResults) *bool { return &r.Binary }},
+	}
 	// MethodExtend changes the visibility timeouts of deliveries.
 	MethodExtend = method[ExtendRequest, settleResults]{name: "extend", handle: whileOpen((*Coordinator).extend), once: true, retry: ExtendRequest.retry}
 	// MethodApplyHandles applies the receipt handles of SQS clients.
@@ -109,16 +121,23 @@ func indexMethods(all ...remoteMethod) map[string]remoteMethod {
 
 func (op method[Q, A]) wireName() string { return op.name }
 
-func (op method[Q, A]) encode(a A) []byte {
-	if op.codec != nil {
-		return op.codec.encode(a)
+func (op method[Q, A]) encodeRequest(request Q, binary bool) []byte {
+	if op.binary != nil && binary {
+		return op.binary.encode(request)
 	}
-	return jsclient.JSON(a)
+	return jsclient.JSON(request)
 }
 
-func (op method[Q, A]) decode(data []byte, into *A) error {
-	if op.codec != nil {
-		return op.codec.decode(data, into)
+func (op method[Q, A]) decodeRequest(data []byte, into *Q) error {
+	if op.binary != nil && isBinary(data) {
+		return op.binary.decode(data, into)
+	}
+	return json.Unmarshal(data, into)
+}
+
+func (op method[Q, A]) decodeResponse(data []byte, into *A) error {
+	if op.response != nil {
+		return op.response.decode(data, into)
 	}
 	return json.Unmarshal(data, into)
 }

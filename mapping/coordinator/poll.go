@@ -45,6 +45,10 @@ type ConsumeRequest struct {
 	Attempt uint64 `json:"attempt,omitempty"`
 	// ReleaseOnTimeout makes the end of AckWait a release instead of a failed attempt.
 	ReleaseOnTimeout bool `json:"release_on_timeout,omitempty"`
+	// Binary asks for the binary encoding of the response.
+	Binary bool `json:"binary,omitempty"`
+	// Bare lets the response omit the subjects and headers of messages, except for their trace context.
+	Bare bool `json:"bare,omitempty"`
 
 	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
 }

@@ -48,6 +48,8 @@ type settleResults struct {
 	Rejected []rejection `json:"refused,omitempty"` // one for each delivery
 	// Repeated counts the accepted acknowledgements of messages that an earlier request of a client had settled.
 	Repeated int `json:"repeated,omitempty"`
+	// Binary is set only between nodes. It offers to accept the binary encoding of further requests.
+	Binary bool `json:"binary,omitempty"`
 }
 
 // rejection is why a delivery cannot be settled, extended or failed. Other nodes receive the numbers.

@@ -57,7 +57,10 @@ func roundTripOf[Q, A any](op method[Q, A]) roundTrip {
 		if err != nil {
 			t.Error(err)
 		}
-		return string(op.encode(a))
+		if op.response != nil {
+			return string(op.response.encode(nil, q, a))
+		}
+		return string(jsclient.JSON(a))
 	}
 }
 

@@ -24,8 +24,11 @@ import (
 const (
 	handleVersion  = 1
 	handleVersion2 = 2
-	receiptSize    = 16 + 16 + 1 + 1 + 1 + 16 + 8 + 4 + 8 + 8 + 8
+	refSize        = 16 + 16
+	receiptSize    = refSize + 1 + 1 + 1 + 16 + 8 + 4 + 8 + 8 + 8
 	receiptSize2   = receiptSize + 4 + 8
+	boxSize        = 1 + seal.Overhead + receiptSize
+	boxSize2       = 1 + seal.Overhead + receiptSize2
 )
 
 // Receipt is the decrypted content of a receipt handle.
@@ -53,33 +56,57 @@ func (r Receipt) version() (version byte, size int) {
 
 func (r Receipt) BatchKey() string { return hex.EncodeToString(r.Batch[:]) }
 
+// Sealer has the keys of receipt handles.
 type Sealer struct{ *seal.Sealer }
 
 var handleEncoding = base64.RawURLEncoding.Strict()
 
-func (s Sealer) Seal(r Receipt) domain.Handle { return sealWith(s.Append, r) }
+// Handles seals and opens the receipt handles of one request in one project. These almost always name the same group, so it converts
+// the IDs of the queue and the group only when they change, and it reuses its buffers. It is not safe for concurrent use.
+type Handles struct {
+	sealer     *seal.Sealer
+	associated []byte          // the project's ID and a format version, to which a handle is bound
+	ref        domain.GroupRef // of the latest handle
+	rawRef     [refSize]byte   // its encoding
+
+	plain [receiptSize2]byte
+	box   [boxSize2]byte
+	text  [(boxSize2*4 + 2) / 3]byte
+}
+
+// For returns the Handles of a project.
+func (s Sealer) For(project tenancy.ProjectID) *Handles {
+	h := &Handles{sealer: s.Sealer, associated: append([]byte(project), 0)}
+	h.ref.Project = project
+	return h
+}
+
+// Seal returns a new handle for a receipt of the project.
+func (h *Handles) Seal(r Receipt) domain.Handle { return h.sealWith(h.sealer.Append, r) }
 
 // SealRepeatably is Seal, but returns the same handle for the same receipt on every node.
-func (s Sealer) SealRepeatably(r Receipt) domain.Handle { return sealWith(s.AppendRepeatably, r) }
+func (h *Handles) SealRepeatably(r Receipt) domain.Handle {
+	return h.sealWith(h.sealer.AppendRepeatably, r)
+}
 
-func sealWith(appendBox func(dst, plain, associated []byte) []byte, r Receipt) domain.Handle {
+func (h *Handles) sealWith(appendBox func(dst, plain, associated []byte) []byte, r Receipt) domain.Handle {
+	if r.Ref.Queue != h.ref.Queue || r.Ref.Group != h.ref.Group {
+		h.ref.Queue, h.ref.Group = r.Ref.Queue, r.Ref.Group
+		h.rawRef = [refSize]byte(appendHex(appendHex(h.plain[:0], QueueToken(r.Ref.Queue)), GroupToken(r.Ref.Group)))
+	}
 	version, size := r.version()
-	var plain [receiptSize2]byte
-	r.put(plain[:0])
-	b := make([]byte, 1, 1+seal.Overhead+receiptSize2)
-	b[0] = version
-	b = appendBox(b, plain[:size], associatedData(r.Ref.Project, version))
-	return domain.Handle(handleEncoding.EncodeToString(b))
+	r.putDelivery(append(h.plain[:0], h.rawRef[:]...))
+	box := appendBox(append(h.box[:0], version), h.plain[:size], h.associatedData(version))
+	return domain.Handle(handleEncoding.AppendEncode(h.text[:0], box))
 }
 
-// associatedData returns the authenticated data that binds a receipt handle to its project and format version.
-func associatedData(project tenancy.ProjectID, version byte) []byte {
-	return append([]byte(project), version)
+func (h *Handles) associatedData(version byte) []byte {
+	h.associated[len(h.associated)-1] = version
+	return h.associated
 }
 
-func (r Receipt) put(b []byte) {
-	b = appendHex(b, QueueToken(r.Ref.Queue))
-	b = appendHex(b, GroupToken(r.Ref.Group))
+// putDelivery writes the fields that follow the group's ID into the spare capacity of b.
+func (r Receipt) putDelivery(b []byte) {
 	b = append(b, byte(r.Kind), r.Index, r.Size)
 	b = append(b, r.Batch[:]...)
 	b = append(b, r.Node[:]...)
@@ -106,24 +133,25 @@ func appendHex(b []byte, s string) []byte {
 var errHandle = errors.New("the receipt handle does not belong to this project")
 
 // Open returns errHandle unless Seal created the handle for this project. The caller checks the deadline, queue and group.
-func (s Sealer) Open(project tenancy.ProjectID, h domain.Handle) (Receipt, error) {
-	const whole = 1 + seal.Overhead + receiptSize
-	const whole2 = 1 + seal.Overhead + receiptSize2
-	if n := len(h); n != handleEncoding.EncodedLen(whole) && n != handleEncoding.EncodedLen(whole2) {
+func (h *Handles) Open(handle domain.Handle) (Receipt, error) {
+	if n := len(handle); n != handleEncoding.EncodedLen(boxSize) && n != handleEncoding.EncodedLen(boxSize2) {
 		return Receipt{}, errHandle
 	}
 	// Even the strict decoder skips line breaks, so check the decoded length too.
-	b, err := handleEncoding.DecodeString(string(h))
-	if err != nil || !(len(b) == whole && b[0] == handleVersion || len(b) == whole2 && b[0] == handleVersion2) {
+	b, err := handleEncoding.AppendDecode(h.box[:0], append(h.text[:0], handle...))
+	if err != nil || !(len(b) == boxSize && b[0] == handleVersion || len(b) == boxSize2 && b[0] == handleVersion2) {
 		return Receipt{}, errHandle
 	}
-	p, err := s.Sealer.Open(b[1:], associatedData(project, b[0]))
+	p, err := h.sealer.Open(b[1:], h.associatedData(b[0]))
 	if err != nil {
 		return Receipt{}, errHandle
 	}
-	r := Receipt{Ref: domain.GroupRef{QueueRef: domain.QueueRef{Project: project}}}
-	r.Ref.Queue = domain.QueueID(Hyphenate(hex.EncodeToString(p[:16])))
-	r.Ref.Group = domain.GroupID("g-" + Hyphenate(hex.EncodeToString(p[16:32])))
+	if raw := [refSize]byte(p); raw != h.rawRef || h.ref.Queue == "" {
+		h.rawRef = raw
+		h.ref.Queue = domain.QueueID(Hyphenate(hex.EncodeToString(p[:16])))
+		h.ref.Group = domain.GroupID("g-" + Hyphenate(hex.EncodeToString(p[16:32])))
+	}
+	r := Receipt{Ref: h.ref}
 	r.Kind, r.Index, r.Size = domain.Kind(p[32]), p[33], p[34]
 	copy(r.Batch[:], p[35:51])
 	copy(r.Node[:], p[51:59])

@@ -33,6 +33,10 @@ func testSealer(t testing.TB, ids ...byte) Sealer {
 	return Sealer{boxes}
 }
 
+func (s Sealer) seal(r Receipt) domain.Handle { return s.For(r.Ref.Project).Seal(r) }
+
+func (s Sealer) open(p tenancy.ProjectID, h domain.Handle) (Receipt, error) { return s.For(p).Open(h) }
+
 func sampleReceipt() Receipt {
 	return Receipt{
 		Ref: refOf(queueA, groupA), Kind: domain.Live,
@@ -43,8 +47,26 @@ func sampleReceipt() Receipt {
 
 func wantRejected(t *testing.T, s Sealer, p tenancy.ProjectID, h domain.Handle, what string) {
 	t.Helper()
-	if r, err := s.Open(p, h); !errors.Is(err, errHandle) || r != (Receipt{}) {
+	if r, err := s.open(p, h); !errors.Is(err, errHandle) || r != (Receipt{}) {
 		t.Errorf("%s: open(%q) = %+v, %v, want nothing and %v", what, h, r, err, errHandle)
+	}
+}
+
+func TestTheHandlesOfOneRequestCanNameDifferentGroups(t *testing.T) {
+	first, otherGroup, otherQueue, zeros := sampleReceipt(), sampleReceipt(), sampleReceipt(), sampleReceipt()
+	otherGroup.Ref.Group, otherGroup.Gen = domain.GroupID("g-"+uuid.New().String()), 1
+	otherQueue.Ref.Queue = domain.NewQueueID()
+	zeros.Ref = refOf("00000000-0000-0000-0000-000000000000", "g-00000000-0000-0000-0000-000000000000")
+	s, receipts := testSealer(t, 1), []Receipt{zeros, first, first, otherGroup, first, otherQueue, zeros}
+	sealing, opening := s.For(first.Ref.Project), s.For(first.Ref.Project)
+	var handles []domain.Handle
+	for _, r := range receipts {
+		handles = append(handles, sealing.Seal(r))
+	}
+	for i, want := range receipts {
+		if got, err := opening.Open(handles[i]); err != nil || got != want {
+			t.Errorf("handle %d opens as %+v, %v, want %+v", i, got, err, want)
+		}
 	}
 }
 
@@ -74,8 +96,8 @@ func TestHandleRoundTrip(t *testing.T) {
 		receipts = append(receipts, r)
 	}
 	for _, want := range receipts {
-		h := s.Seal(want)
-		got, err := s.Open(want.Ref.Project, h)
+		h := s.seal(want)
+		got, err := s.open(want.Ref.Project, h)
 		if err != nil || got != want {
 			t.Errorf("sealed %+v, opened %+v, %v", want, got, err)
 		}
@@ -91,7 +113,7 @@ const version1Handle = "AQHtIgHY_l1bx71V-f1e8cm5M8IiPL86VJ_KUqa-uU7TOkEs_hVIZqk0
 
 func TestVersion1HandleStillOpens(t *testing.T) {
 	want := sampleReceipt()
-	if got, err := testSealer(t, 1).Open(want.Ref.Project, version1Handle); err != nil || got != want {
+	if got, err := testSealer(t, 1).open(want.Ref.Project, version1Handle); err != nil || got != want {
 		t.Errorf("opened %+v, %v, want %+v", got, err, want)
 	}
 }
@@ -99,7 +121,7 @@ func TestVersion1HandleStillOpens(t *testing.T) {
 func TestHandleDeadlineHasMillisecondPrecision(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	r.Deadline = r.Deadline.Add(999 * time.Microsecond)
-	got, err := s.Open(r.Ref.Project, s.Seal(r))
+	got, err := s.open(r.Ref.Project, s.seal(r))
 	if want := sampleReceipt().Deadline; err != nil || !got.Deadline.Equal(want) {
 		t.Errorf("deadline is %v (%v), want %v, never a later one", got.Deadline, err, want)
 	}
@@ -107,7 +129,7 @@ func TestHandleDeadlineHasMillisecondPrecision(t *testing.T) {
 
 func TestHandlesOfOneDeliveryAreUnlinkable(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
-	a, b := string(s.Seal(r)), string(s.Seal(r))
+	a, b := string(s.seal(r)), string(s.seal(r))
 	if a[4:] == b[4:] {
 		t.Error("two handles are the same")
 	}
@@ -115,7 +137,7 @@ func TestHandlesOfOneDeliveryAreUnlinkable(t *testing.T) {
 
 func TestModifiedHandleIsRejected(t *testing.T) {
 	s, r := testSealer(t, 1, 2), sampleReceipt()
-	project, h := r.Ref.Project, string(s.Seal(r))
+	project, h := r.Ref.Project, string(s.seal(r))
 	raw, err := handleEncoding.DecodeString(h)
 	if err != nil || len(raw) != handleSize {
 		t.Fatalf("handle has %d bytes (%v), want %d", len(raw), err, handleSize)
@@ -145,9 +167,9 @@ func TestNonCanonicalHandleIsRejected(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
 	project := r.Ref.Project
 	// The handle must contain "-" or "_", so that standard base64 encodes it differently.
-	h := string(s.Seal(r))
+	h := string(s.seal(r))
 	for !strings.ContainsAny(h, "-_") {
-		h = string(s.Seal(r))
+		h = string(s.seal(r))
 	}
 	raw, err := handleEncoding.DecodeString(h)
 	if err != nil {
@@ -171,14 +193,14 @@ func TestNonCanonicalHandleIsRejected(t *testing.T) {
 	} {
 		wantRejected(t, s, project, domain.Handle(other), what)
 	}
-	if got, err := s.Open(project, domain.Handle(h)); err != nil || got != r {
+	if got, err := s.open(project, domain.Handle(h)); err != nil || got != r {
 		t.Errorf("the handle itself gives %+v, %v", got, err)
 	}
 }
 
 func TestHandleIsRejectedInAnotherProject(t *testing.T) {
 	s, r := testSealer(t, 1), sampleReceipt()
-	h := s.Seal(r)
+	h := s.seal(r)
 	for _, p := range []tenancy.ProjectID{"", "1123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcde", "0123456789ABCDEF0123456789ABCDEF"} {
 		wantRejected(t, s, p, h, "other project "+string(p))
 	}
@@ -187,12 +209,12 @@ func TestHandleIsRejectedInAnotherProject(t *testing.T) {
 func TestHandleKeyRotation(t *testing.T) {
 	r := sampleReceipt()
 	old, both, fresh := testSealer(t, 1), testSealer(t, 2, 1), testSealer(t, 2)
-	before, after := old.Seal(r), both.Seal(r)
+	before, after := old.seal(r), both.seal(r)
 	for what, c := range map[string]struct {
 		s Sealer
 		h domain.Handle
 	}{"old handle, both keys": {both, before}, "new handle, both keys": {both, after}, "new handle, new key": {fresh, after}} {
-		if got, err := c.s.Open(r.Ref.Project, c.h); err != nil || got != r {
+		if got, err := c.s.open(r.Ref.Project, c.h); err != nil || got != r {
 			t.Errorf("%s: %+v, %v", what, got, err)
 		}
 	}
@@ -233,7 +255,7 @@ func FuzzOpenHandle(f *testing.F) {
 	f.Add(strings.Repeat("AQE", len(version1Handle)/3+1)[:len(version1Handle)])
 	f.Add(version1Handle[:len(version1Handle)-4] + "\n\n\n\n")
 	f.Fuzz(func(t *testing.T, h string) {
-		got, err := s.Open(r.Ref.Project, domain.Handle(h))
+		got, err := s.open(r.Ref.Project, domain.Handle(h))
 		switch {
 		case h == version1Handle:
 			if err != nil || got != r {
@@ -249,16 +271,16 @@ func BenchmarkSealHandle(b *testing.B) {
 	s, r := testSealer(b, 1), sampleReceipt()
 	b.ReportAllocs()
 	for b.Loop() {
-		s.Seal(r)
+		s.seal(r)
 	}
 }
 
 func BenchmarkOpenHandle(b *testing.B) {
 	s, r := testSealer(b, 1), sampleReceipt()
-	h := s.Seal(r)
+	h := s.seal(r)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := s.Open(r.Ref.Project, h); err != nil {
+		if _, err := s.open(r.Ref.Project, h); err != nil {
 			b.Fatal(err)
 		}
 	}

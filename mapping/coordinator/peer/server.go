@@ -72,6 +72,7 @@ func (in Incoming) Sender() (node string, known bool) {
 	return node, known
 }
 
+// Respond sends a response. It keeps body only if the request has an ID.
 func (in Incoming) Respond(body []byte) { in.server.respond(in, &nats.Msg{Data: body}, true) }
 
 // Reject sends an error. It is not cached, so a retry reaches the handler again.
@@ -100,6 +101,10 @@ func (s *Server) isRetry(in Incoming) bool {
 }
 
 func (s *Server) respond(in Incoming, response *nats.Msg, cache bool) {
+	if in.id == "" { // the response to a poll is large, and must not delay the cache
+		s.send(&exchange{reply: in.reply, response: response})
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.byID[in.id]
