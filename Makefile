@@ -278,7 +278,7 @@ bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="se
 .PHONY: bench-rabbitmq
 bench-rabbitmq: tools
 	@.ci/packages --check rabbitmq
-	cd e2e && go run ./rabbitmq
+	cd e2e && go run ./rabbitmq -only "$(ONLY)"
 
 FACTOR ?= 10
 .PHONY: bench-features

@@ -47,8 +47,8 @@ func compareBuilds(ctx context.Context, o options, out io.Writer) error {
 		brokers = append(brokers, b)
 	}
 	if err == nil {
-		fmt.Fprintf(out, "%-56s %-10s %-20s %-20s\n", "Median ratio of a round (95% interval)", "Source", "To the other build", "To itself")
-		err = compareLoad(ctx, o, brokers, func(r row, all results) { all.printRatios(out, r) })
+		fmt.Fprintf(out, "%-64s %-10s %-20s %-20s\n", "Median ratio of a round (95% interval)", "Source", "To the other build", "To itself")
+		err = compareLoad(ctx, o, o.rows(), brokers, func(r row, all results) { all.printRatios(out, r) })
 	}
 	for _, b := range brokers {
 		err = errors.Join(err, b.close())
@@ -59,7 +59,7 @@ func compareBuilds(ctx context.Context, o options, out io.Writer) error {
 func (all *results) printRatios(out io.Writer, r row) {
 	for i, sides := range all {
 		other, control := ratioOf(sides[0], sides[1]), ratioOf(sides[0], sides[2])
-		fmt.Fprintf(out, "%-56s %-10.5g %-20s %-20s %s\n", r.name+": "+r.figures[i], medianOf(sides[0]).median, other, control, verdict(other, control))
+		fmt.Fprintf(out, "%-64s %-10.5g %-20s %-20s %s\n", r.name+": "+r.figures[i], medianOf(sides[0]).median, other, control, verdict(other, control))
 	}
 }
 

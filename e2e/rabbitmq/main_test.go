@@ -3,6 +3,7 @@
 package main
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,13 +17,20 @@ func TestTheComparisonMeasuresBothBrokers(t *testing.T) {
 	}
 	t.Log("\n" + out.String())
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")[1:]
-	if want := 2 * (len(loadRows) + len(idleRows)); len(lines) != want {
+	if want := 2 * len(options{}.rows()); len(lines) != want {
 		t.Errorf("the report has %d figures, want %d", len(lines), want)
 	}
-	for _, line := range lines {
-		fields := strings.Fields(line)
-		for _, median := range []string{fields[len(fields)-5], fields[len(fields)-3]} {
-			if value, err := strconv.ParseFloat(median, 64); err != nil || value <= 0 {
+	median := regexp.MustCompile(`(\S+) \(`)
+	for i, line := range lines {
+		medians, want := median.FindAllStringSubmatch(line, -1), 2
+		if i < 2*len(sendRows) {
+			want++ // the floor
+		}
+		if len(medians) != want {
+			t.Errorf("got %d medians, want %d: %s", len(medians), want, line)
+		}
+		for _, m := range medians {
+			if value, err := strconv.ParseFloat(m[1], 64); err != nil || value <= 0 {
 				t.Errorf("a figure is not positive: %s", line)
 			}
 		}

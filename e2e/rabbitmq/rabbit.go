@@ -13,6 +13,7 @@ import (
 
 // rabbitCluster is RabbitMQ with one connection to each node. All channels share it, which is faster than a connection each.
 type rabbitCluster struct {
+	unprofiled
 	rabbitNodes
 	connections []*amqp.Connection
 }
@@ -33,10 +34,6 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 }
 
 func (*rabbitCluster) name() string { return "RabbitMQ" }
-
-func (*rabbitCluster) profile(context.Context, time.Duration) func() error {
-	return func() error { return nil }
-}
 
 // close also ends the connections, which notice that their nodes are gone.
 func (c *rabbitCluster) close() error { return c.stop() }
@@ -68,7 +65,10 @@ type rabbitQueue struct {
 }
 
 // createQueue makes the given node the queue's leader.
-func (c *rabbitCluster) createQueue(_ context.Context, node int) (queue, error) {
+func (c *rabbitCluster) createQueue(_ context.Context, node int, kind queueKind) (queue, error) {
+	if kind != (queueKind{}) {
+		return nil, errors.ErrUnsupported
+	}
 	channel, err := c.connections[node%nodes].Channel()
 	if err != nil {
 		return nil, err
@@ -77,6 +77,8 @@ func (c *rabbitCluster) createQueue(_ context.Context, node int) (queue, error) 
 	q, err := channel.QueueDeclare(rand.Text(), true, false, false, false, amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": nodes})
 	return rabbitQueue{c, q.Name}, err
 }
+
+func (rabbitQueue) rewind(context.Context) error { return errors.ErrUnsupported }
 
 func (q rabbitQueue) delete(context.Context) error {
 	channel, err := q.connections[0].Channel()
@@ -88,16 +90,18 @@ func (q rabbitQueue) delete(context.Context) error {
 	return err
 }
 
-func (q rabbitQueue) producer(ctx context.Context, node, batch int, body func() string) (step, error) {
+func (q rabbitQueue) producer(ctx context.Context, node, batch int, body appendBody) (step, error) {
 	channel, err := q.channel(ctx, node)
 	if err != nil {
 		return nil, err
 	}
+	var buffer []byte
 	var unconfirmed []*amqp.DeferredConfirmation
 	return func() (int, error) {
 		for len(unconfirmed) < batch {
+			buffer = body(buffer[:0])
 			channel.writing.Lock()
-			sent, err := channel.PublishWithDeferredConfirm("", q.id, true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: []byte(body())})
+			sent, err := channel.PublishWithDeferredConfirm("", q.id, true, false, amqp.Publishing{DeliveryMode: amqp.Persistent, Body: buffer})
 			channel.writing.Unlock()
 			if err != nil {
 				return 0, err
@@ -113,23 +117,36 @@ func (q rabbitQueue) producer(ctx context.Context, node, batch int, body func() 
 	}, channel.Confirm(false)
 }
 
-func (q rabbitQueue) consumer(ctx context.Context, node int, received func(string)) (step, error) {
+const ackDelay = 100 * time.Millisecond
+
+// consumer acknowledges each message of a small batch. In bulk, it prefetches three batches, and acknowledges a whole one at once,
+// or a part of one with the first delivery after ackDelay.
+func (q rabbitQueue) consumer(ctx context.Context, node, _, batch int, received checkBody) (step, error) {
+	prefetch, ackEvery := batch, 1
+	if batch > smallBatch {
+		prefetch, ackEvery = 3*batch, batch
+	}
 	channel, err := q.channel(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	if err := channel.Qos(receiveBatch, 0, false); err != nil {
+	if err := channel.Qos(prefetch, 0, false); err != nil {
 		return nil, err
 	}
 	deliveries, err := channel.Consume(q.id, "", false, false, false, false, nil)
+	unacknowledged, lastAck := 0, time.Now()
 	return func() (int, error) {
 		d, open := <-deliveries
 		if !open {
 			return 0, amqp.ErrClosed
 		}
-		received(string(d.Body))
+		unacknowledged++
+		if err := received(d.Body); err != nil || unacknowledged < ackEvery && time.Since(lastAck) < ackDelay {
+			return 1, err
+		}
+		unacknowledged, lastAck = 0, time.Now()
 		channel.writing.Lock()
 		defer channel.writing.Unlock()
-		return 1, d.Ack(false)
+		return 1, d.Ack(ackEvery > 1)
 	}, err
 }
