@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -108,6 +109,29 @@ func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 		if d := cmp.Diff([]string{"a", "b", "c"}, got); d != "" {
 			t.Errorf("counting by themselves %t, the dead letters are (-want +got):\n%s", alone, d)
 		}
+	}
+}
+
+// Messages that fail together are read together, up to the size of one batch. The others are read one by one.
+func TestFailedMessagesBeyondOneReadBecomeDeadLetters(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
+	var want []string
+	var failures []domain.Ack
+	for _, letter := range "abcdefgh" {
+		want = append(want, strings.Repeat(string(letter), domain.MaxMessageSize/4))
+		send(t, f.b, f.queue, want[len(want)-1])
+		failures = append(failures, acks(receiveExactly(t, f.b, f.group, 1), false)...)
+	}
+	acknowledge(t, f.b, f.group, domain.Live, failures, 0)
+	var got []string
+	for range want {
+		letters := receive(t, f.b, f.group, dead(1, 10*time.Second))
+		acknowledge(t, f.b, f.group, domain.Dead, acks(letters), 1)
+		got = append(got, bodies(letters)...)
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("the %d dead letters differ from the %d messages", len(got), len(want))
 	}
 }
 

@@ -30,7 +30,7 @@ var coordinatorSites = []panicSite{
 	{"push", "mapping/coordinator/pushrequest.go", "	result := c.node.Targets.Pushing.Pusher.Push(", "c.store.ID", ""},
 	{"forwarding", "mapping/coordinator/forwarder.go", "	if err := f.target.Deliver(", "f.group.ref.Project", ""},
 	{"delay", "mapping/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
-	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, buf, seq)\n", "g.ref.Project", ""},
+	{"dead-letter", "mapping/coordinator/deadletterround.go", "	got, err := r.readExhausted(ctx, seq)\n", "g.ref.Project", ""},
 	{"summary", "mapping/coordinator/contents.go", "	if !c.space.countsExpired && c.needsExpiryCount(", "c.store.ID", ""},
 }
 

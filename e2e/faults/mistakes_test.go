@@ -24,7 +24,7 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/coordinator/settle.go", "	g := c.group(request.Group)\n",
 			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(request.All), Rejected: make([]rejection, len(request.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
-		overlay.Before("mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, buf, seq)\n",
+		overlay.Before("mapping/coordinator/deadletterround.go", "	got, err := r.readExhausted(ctx, seq)\n",
 			`if planted.Unlucky("settle-first") { return groupstate.DeadLettered, nil }`),
 		// Deadline and use of a handle are not looked at.
 		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(coordinator.ClocksApart))",

@@ -52,7 +52,7 @@ func durabilityFaults() []fault {
 		want: `version "0.10.0"`,
 	}, {
 		name:  "receipt handles are not bound to their project",
-		patch: insert("mapping/schema/handle.go", "return append([]byte(project), version)", `project = ""`),
+		patch: swap("mapping/schema/handle.go", "append([]byte(project), 0)", "[]byte{0}"),
 		test:  "TestAForeignProjectsHandleAndIDsAreUnknown",
 		want:  "want code handle_invalid",
 	}, {

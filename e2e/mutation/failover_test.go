@@ -9,7 +9,7 @@ func failoverFaults() []fault {
 		want: "the first node is still the coordinator",
 	}, {
 		name:  "a retried internal request is applied again",
-		patch: swap("mapping/coordinator/peer/server.go", `in.id == ""`, "true"),
+		patch: swap("mapping/coordinator/peer/server.go", "in.id == \"\" {\n\t\treturn false", "true {\n\t\treturn false"),
 		test:  "TestRetriedRequestIsAppliedOnce",
 		want:  "after the seek and one acknowledgement",
 	}, {

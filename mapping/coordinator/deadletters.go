@@ -1,17 +1,13 @@
 package coordinator
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/forward"
 	"dms/mapping/groupstate"
 	"dms/mapping/quota"
-	"dms/mapping/schema"
 	"dms/mapping/store"
-	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
@@ -66,18 +62,17 @@ func (g *servedGroup) deadLetterAll(buf *readBuffer) {
 		c.whenJournaled(func(err error) { written <- err })
 		stored := make([]bool, len(exhausted))
 		expired := make([]bool, len(exhausted))
+		round := buf.newDeadLetterRound(gen)
 		storeOne := func(i int) error {
-			if err := c.manager.deadLettering.Acquire(c.store.Base, size); err != nil {
-				return err
-			}
-			defer c.manager.deadLettering.Release(size)
-			outcome, err := g.deadLetterOne(c.store.Base, buf, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
+			outcome, err := round.storeWithin(exhausted[i], size)
 			stored[i], expired[i] = err == nil, outcome == groupstate.Expired
 			return err
 		}
 		var err error
 		chains := g.deadLetterChains(buf, exhausted)
 		c.unlocked(func() {
+			defer round.end()
+			round.readTogether(exhausted) // during the journal write
 			if err = <-written; err != nil {
 				return
 			}
@@ -143,63 +138,4 @@ func (g *servedGroup) deadLetterChains(buf *readBuffer, exhausted []groupstate.D
 		}
 	}
 	return chains
-}
-
-// deadLetterOne stores one dead letter, unless the message has expired.
-func (g *servedGroup) deadLetterOne(ctx context.Context, buf *readBuffer, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
-	got, err := g.readExhausted(ctx, buf, seq)
-	if err != nil || len(got) == 0 {
-		return groupstate.Expired, err
-	}
-	l := g.letterOf(buf, gen, got[0], failures, reason)
-	if stored, err := g.redirect(ctx, buf.kind, l, got[0]); stored || err != nil {
-		return groupstate.DeadLettered, err
-	}
-	return groupstate.DeadLettered, g.storeDeadLetter(ctx, l, got[0])
-}
-
-// letterOf collects the facts of a failed message. The caller does not hold Coordinator.mu.
-func (g *servedGroup) letterOf(buf *readBuffer, gen uint32, f jsclient.Message, failures int, reason string) schema.DeadLetter {
-	l := forward.LetterOf(g.coord.Queue, schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, buf.kind, f)
-	l.Failures, l.Reason = failures, reason
-	g.coord.locked(func() {
-		if first := buf.FirstDeliveryOf(f.Seq); first != 0 && l.FirstReceived.IsZero() {
-			l.FirstReceived = time.UnixMilli(first)
-		}
-	})
-	return l
-}
-
-func (g *servedGroup) storeDeadLetter(ctx context.Context, l schema.DeadLetter, f jsclient.Message) error {
-	target, err := g.coord.store.DeadQueueOf(ctx, g.coord.Queue, g.ref.Group)
-	if err != nil {
-		return err
-	}
-	if target != "" {
-		l.GroupName = g.coord.Queue.CachedGroupName(g.ref.Group) // DeadQueueOf has read the record
-		if err := g.coord.store.StoreDeadLetterIn(ctx, target, l, f); err != nil {
-			return err
-		}
-		g.coord.manager.NotifySent(target)
-		return nil
-	}
-	return g.coord.store.StoreDeadLetter(ctx, l)
-}
-
-// readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
-func (g *servedGroup) readExhausted(ctx context.Context, buf *readBuffer, seq uint64) ([]jsclient.Message, error) {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
-	defer cancel()
-	f, err := g.coord.manager.readOne(ctx, buf.stream, seq)
-	switch {
-	case !jsclient.Absent(err):
-		return []jsclient.Message{f}, err
-	case buf.kind != domain.Live:
-		return nil, nil
-	}
-	got, err := g.coord.readLive(ctx, []uint64{seq})
-	if store.Has(err, errcode.QueueNotFound) {
-		return nil, nil
-	}
-	return slices.DeleteFunc(got, func(m jsclient.Message) bool { return m.Seq != seq }), err
 }

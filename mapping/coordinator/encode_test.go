@@ -74,6 +74,14 @@ func TestALeasedBatchIsTheSameInEveryEncoding(t *testing.T) {
 	}
 }
 
+func TestAnEmptyPollHasAnEmptyResponse(t *testing.T) {
+	var got LeasedBatch
+	data := appendLeasedBatch(nil, ConsumeRequest{Binary: true}, LeasedBatch{Gen: 1})
+	if err := decodeLeasedBatch(data, &got); err != nil || len(data) > 0 || len(got.Messages) > 0 {
+		t.Errorf("the response %q is decoded as %+v, %v", data, got, err)
+	}
+}
+
 func TestASettleRequestIsTheSameInEveryEncoding(t *testing.T) {
 	for _, binary := range []bool{false, true} {
 		want := fullSettleRequest()

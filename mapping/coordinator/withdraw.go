@@ -42,7 +42,9 @@ func (c *Coordinator) withdraw(r WithdrawRequest, respond func(struct{}, error))
 	}
 	failures, reason := buf.FailuresOf(r.Seq), cmp.Or(r.Reason, buf.ReasonOf(r.Seq), reasonWithdrawn)
 	c.spawn(func() {
-		outcome, err := g.deadLetterOne(c.store.Base, buf, r.Gen, r.Seq, failures, reason)
+		round := buf.newDeadLetterRound(r.Gen)
+		outcome, err := round.storeOne(c.store.Base, r.Seq, failures, reason)
+		round.end()
 		c.mu.Lock()
 		defer c.unlock()
 		switch {
