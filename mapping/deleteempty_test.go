@@ -87,3 +87,34 @@ func TestASendAndTheDeletionOfAnEmptyQueueNeverBothSucceed(t *testing.T) {
 		})
 	}
 }
+
+func TestCountLossOfAHibernatedQueueNeedsFewRequests(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	b := threeNodes(t, p)[0]
+	queue, group := newQueue(t, b, p, domain.NewQueue{Name: "orders"})
+	wantLoss := func(want int64) {
+		t.Helper()
+		if n, err := b.CountLoss(t.Context(), group, p.ID); n != want || err != nil {
+			t.Fatalf("counted %d, %v; want %d", n, err, want)
+		}
+	}
+	wantLoss(0)
+	const calls = 20
+	conn := b.existingSession(p.ID).store.Account.Conn
+	before := conn.Stats().OutMsgs
+	for range calls {
+		wantLoss(0)
+	}
+	if n := conn.Stats().OutMsgs - before; n >= 4*calls { // two each, and room for the retries of slow requests
+		t.Errorf("%d counts made %d requests", calls, n)
+	}
+	sendOne(t, b, queue, "", domain.Message{Payload: payload("now")})
+	sendOne(t, b, queue, "", domain.Message{Payload: payload("later"), Delay: month})
+	wantLoss(2)
+	if err := b.DeleteQueue(t.Context(), queue); err != nil {
+		t.Fatal(err)
+	}
+	_, err := b.CountLoss(t.Context(), group, p.ID)
+	wantCode(t, err, errcode.QueueNotFound)
+}

@@ -8,6 +8,8 @@ import (
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // This file has the operations that only definitions files use.
@@ -49,15 +51,21 @@ func (b *Broker) SetOwner(ctx context.Context, ref domain.GroupRef, owner string
 // unsettled, redriven and dead ones. It counts in that order, in which messages move, so that none is missed. A subscriber from
 // another project does not learn of delayed messages.
 func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef, caller tenancy.ProjectID) (n int64, err error) {
-	if caller == ref.Project {
-		if n, err = b.Purge(ctx, ref.QueueRef, domain.Purge{Source: domain.InDelay, DryRun: true}); err != nil {
-			return 0, err
+	err = b.withQueue(ctx, ref.QueueRef, (*store.Project).CachedQueue, func(s *session, q *store.Queue) (err error) {
+		if caller == ref.Project {
+			if n, err = s.countDelayed(ctx, ref.Queue); err != nil {
+				return err
+			}
 		}
-	}
-	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
-		_, state, err := s.store.Catalog.ReadQueue(ctx, ref.QueueRef)
-		if err == nil {
-			state, err = s.coordinators.VisibleState(ctx, q, state)
+		r, err := s.store.FreshRecord(ctx, q)
+		if err != nil {
+			return err
+		}
+		var state jetstream.StreamState
+		if !r.Stream.Hibernated() { // this also finds out if the queue was deleted
+			if _, state, err = s.store.Catalog.ReadQueue(ctx, ref.QueueRef); err == nil {
+				state, err = s.coordinators.VisibleState(ctx, q, state)
+			}
 		}
 		if ref.Group == "" {
 			n += int64(state.Msgs)
@@ -73,4 +81,13 @@ func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef, caller tena
 		return err
 	})
 	return n, store.ToError(err)
+}
+
+// countDelayed needs only one request for a queue without delayed messages.
+func (s *session) countDelayed(ctx context.Context, id domain.QueueID) (int64, error) {
+	if found, err := s.hasDelayed(ctx, id); err != nil || !found {
+		return 0, err
+	}
+	n, err := s.store.Account.CountToEnd(ctx, schema.DelayStream, schema.DelayFilter(id), 1)
+	return int64(n), err
 }
