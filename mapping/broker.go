@@ -13,6 +13,7 @@ import (
 
 	"dms/mapping/consumers"
 	"dms/mapping/coordinator"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -55,6 +56,7 @@ type Broker struct {
 	sealer    schema.Sealer
 	log       *slog.Logger
 	consumers *consumers.Memory
+	canceller *delay.Canceller
 	drainFor  time.Duration
 
 	stop       context.CancelCauseFunc // cancels the background work of all sessions
@@ -86,7 +88,7 @@ func New(o Options) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{
-		sealer: schema.Sealer{Sealer: boxes}, log: o.Log.With("component", "mapping"), consumers: consumers.New(),
+		sealer: schema.Sealer{Sealer: boxes}, log: o.Log.With("component", "mapping"), consumers: consumers.New(), canceller: delay.NewCanceller(),
 		drainFor: defaultDrain, sessions: make(map[tenancy.ProjectID]*session), readying: make(chan struct{}, 1),
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -206,4 +207,58 @@ func TestATombstoneDoesNotSpeakForALaterMessageWithItsID(t *testing.T) {
 			t.Errorf("key %q: the tombstone counts when it is due: %v, and after the key has expired: %v", key, soon, late)
 		}
 	}
+}
+
+// sendScheduled sends n messages of over 1 KiB that are due in the same second, in a month.
+func sendScheduled(t *testing.T, f fixture, n int) []domain.Sent {
+	t.Helper()
+	m := domain.Message{Payload: payload(strings.Repeat("a", 1<<10))}
+	m.Schedule(time.Now().Add(month).Format(time.RFC3339))
+	sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: slices.Repeat([]domain.Message{m}, n)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sent
+}
+
+func TestConcurrentCancellationsOfOneSecondDoNotConflict(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{})
+	sent := sendScheduled(t, f, 48)
+	s, _ := f.opened(t)
+	before := s.store.Account.Conn.Stats().OutMsgs
+	var all sync.WaitGroup
+	for _, m := range sent {
+		all.Go(func() {
+			if err := f.b.CancelMessage(t.Context(), f.queue, m.ID); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	// Each needs up to three reads and two writes. The rest is room for the retries of slow requests.
+	if n := int(s.store.Account.Conn.Stats().OutMsgs - before); n > 12*len(sent) {
+		t.Errorf("%d cancellations made %d requests", len(sent), n)
+	}
+	awaitDelayedCount(t, s, 0)
+}
+
+func TestCancellingARunDoesNotReadItForEachMessage(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{})
+	other, _ := newQueue(t, f.b, f.p, domain.NewQueue{Name: "other"})
+	sent := sendScheduled(t, f, 48)
+	s, _ := f.opened(t)
+	before := s.store.Account.Conn.Stats().InBytes
+	for _, m := range slices.Backward(sent[2:]) {
+		if err := f.b.CancelMessage(t.Context(), f.queue, m.ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if read := int(s.store.Account.Conn.Stats().InBytes - before); read > 12*len(sent)<<10 {
+		t.Errorf("cancelling %d messages of 1 KiB read %d KiB", len(sent), read>>10)
+	}
+	// The searches have read this message, too.
+	wantCode(t, f.b.CancelMessage(t.Context(), other, sent[1].ID), errcode.MessageNotFound)
+	awaitDelayedCount(t, s, 2)
 }

@@ -62,10 +62,10 @@ func (b *Broker) PurgeSelected(ctx context.Context, ref domain.QueueRef, p domai
 	return s.purgeSelected(ctx, q, p)
 }
 
-// CancelMessage removes one delayed message; see delay.Cancel.
+// CancelMessage removes one delayed message; see delay.Canceller.Cancel.
 func (b *Broker) CancelMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID) error {
 	return b.withQueue(ctx, ref, (*store.Project).CachedQueue, func(s *session, _ *store.Queue) error {
-		return store.ToError(delay.Cancel(ctx, s.store, ref.Queue, id))
+		return store.ToError(b.canceller.Cancel(ctx, s.store, ref.Queue, id))
 	})
 }
 

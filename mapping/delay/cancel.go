@@ -98,13 +98,27 @@ func (c *decisions) seal(ctx context.Context, s Storage, all []*schema.DueMessag
 	return nil
 }
 
+// A Canceller cancels the delayed messages of a node's projects.
+type Canceller struct {
+	// tombstones lets one request at a time store a tombstone for a seal. JetStream would reject the others.
+	tombstones jsclient.Turns[sealKey]
+	hints      *hints
+}
+
+type sealKey struct {
+	queue domain.QueueRef
+	due   int64 // Unix second
+}
+
+func NewCanceller() *Canceller { return &Canceller{hints: newHints()} }
+
 // Cancel removes a delayed message. If it returns nil, the message is never delivered. After errcode.TooLate it is not cancelled.
-func Cancel(ctx context.Context, p *store.Project, queue domain.QueueID, id domain.MessageID) error {
+func (c *Canceller) Cancel(ctx context.Context, p *store.Project, queue domain.QueueID, id domain.MessageID) error {
 	for confirmed := false; ; confirmed = true {
-		found, err := Find(ctx, p.Account, queue, id)
+		found, err := findDelayed(ctx, p.Account, queue, id, c.hints)
 		for _, m := range found {
 			if err == nil {
-				err = cancel(ctx, p, m)
+				err = c.cancel(ctx, p, m)
 			}
 		}
 		if err != nil || len(found) > 0 {
@@ -126,20 +140,33 @@ func Cancel(ctx context.Context, p *store.Project, queue domain.QueueID, id doma
 	return errNotDelayed
 }
 
-func cancel(ctx context.Context, p *store.Project, m jsclient.Message) error {
-	d, err := schema.NewDueMessage(m)
+// storeTombstone sets d.Cancelled, unless the message is due or sealed.
+func (c *Canceller) storeTombstone(ctx context.Context, p *store.Project, d *schema.DueMessage) error {
+	end, err := c.tombstones.Take(ctx, sealKey{domain.QueueRef{Project: p.ID, Queue: d.Queue}, d.Due.Unix()})
 	if err != nil {
 		return err
 	}
-	s := StorageOf(p)
+	defer end()
 	for !d.Cancelled && time.Now().Before(d.Due) {
-		_, err := s.Append(ctx, d.Tombstone(), "cancel-"+string(d.Queue)+schema.CancelKey(m))
+		_, err := StorageOf(p).Append(ctx, d.Tombstone(), "cancel-"+string(d.Queue)+schema.CancelKey(d.Message))
 		if d.Cancelled = err == nil; jsclient.Code(err) == jsclient.CodeWrongSequence {
 			break
 		} else if err != nil && (!jsclient.WrongSequence(err) || !tick.Sleep(ctx, conflictPause)) {
 			return errcode.Wrap(errcode.Unavailable, err)
 		}
 	}
+	return nil
+}
+
+func (c *Canceller) cancel(ctx context.Context, p *store.Project, m jsclient.Message) error {
+	d, err := schema.NewDueMessage(m)
+	if err == nil {
+		err = c.storeTombstone(ctx, p, d)
+	}
+	if err != nil {
+		return err
+	}
+	s := StorageOf(p)
 	if !d.Cancelled { // the seal also shuts out the tombstone of an earlier request that is still in flight
 		if err := new(decisions).decide(ctx, s, []*schema.DueMessage{d}); err != nil {
 			return err
@@ -153,18 +180,23 @@ func cancel(ctx context.Context, p *store.Project, m jsclient.Message) error {
 
 // Find returns a queue's delayed messages with an ID. There are several only if a request was repeated after its Idempotency-Key expired.
 func Find(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID) ([]jsclient.Message, error) {
-	return find(ctx, a, id, func(r schema.Run) string { return r.Filter(queue) }, schema.DelayedWithID(queue, id)...)
+	return findDelayed(ctx, a, queue, id, nil)
+}
+
+func findDelayed(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID, known *hints) ([]jsclient.Message, error) {
+	return find(ctx, a, id, known, func(r schema.Run) string { return r.Filter(queue) }, schema.DelayedWithID(queue, id)...)
 }
 
 // WasCancelled reports whether a message has a tombstone. That is final only if the message is gone as well.
 func WasCancelled(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID) (bool, error) {
-	found, err := find(ctx, a, id, func(r schema.Run) string { return r.Tombstones(queue) }, schema.TombstonesWithID(queue, id))
+	found, err := find(ctx, a, id, nil, func(r schema.Run) string { return r.Tombstones(queue) }, schema.TombstonesWithID(queue, id))
 	return slices.ContainsFunc(found, func(m jsclient.Message) bool { return schema.Identifies(m, time.Now()) }), err
 }
 
 // find searches the subject of the ID's run, and then the ID's own. A run can span many storage blocks, so the search begins at the
-// send time. That is only a hint: clocks differ, and the restore of a queue changes the times.
-func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, ofRun func(schema.Run) string, own ...string) (found []jsclient.Message, _ error) {
+// send time. That is only a hint: clocks differ, and the restore of a queue changes the times. If known is not nil, the search
+// first tries the sequence from there, and adds those of the other messages that it reads.
+func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, known *hints, ofRun func(schema.Run) string, own ...string) (found []jsclient.Message, _ error) {
 	search := func(filter string, from uint64, all bool) error {
 		for all || len(found) == 0 {
 			got, err := a.ScanToEnd(ctx, schema.DelayStream, filter, from, 1, 1) // for a filtered batch, JetStream would count the rest
@@ -181,12 +213,19 @@ func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, ofRun f
 			for _, m := range got {
 				if from = m.Seq + 1; schema.IDOf(m) == id && (m.Subject == subject || queue != "" && schema.QueueInSubject(m.Subject) == queue) {
 					found = append(found, m)
+				} else {
+					known.add(m)
 				}
 			}
 		}
 		return nil
 	}
 	if run, ok := schema.RunOf(id); ok {
+		if seq, ok := known.take(id); ok {
+			if err := search(ofRun(run), seq, false); err != nil || len(found) > 0 {
+				return found, err
+			}
+		}
 		first, err := a.Find(ctx, schema.DelayStream, map[string]any{"start_time": run.Sent.Add(-sendSkew).UTC(), "next_by_subj": ofRun(run)})
 		if err != nil && !jsclient.Absent(err) {
 			return nil, err
