@@ -7223,6 +7223,15 @@ components:
         ready_messages: {type: integer, description: Unsettled messages that are neither in flight nor delayed.}
         delayed_messages: {type: integer, description: 'Messages hidden by a send, queue or retry delay.'}
         blocked_keys: {type: integer, description: Group keys whose first message has failed.}
+        failing_messages:
+          description: The unsettled messages of a standard queue that have failed or timed out at least five times. Absent if there is none.
+          type: object
+          additionalProperties: false
+          required: [count]
+          properties:
+            count: {type: integer}
+            sequence: {type: integer, format: int64, description: The message that has failed most often. Absent if all are redriven messages.}
+            attempts: {type: integer, description: The failed attempts of that message.}
         consumed_total: {type: [integer, 'null'], description: Messages ever settled as of the latest sample.}
         dead_letter_queue: {type: boolean, description: The backlog is the content of a dead-letter queue and is included in dead_letters.}
         state: {$ref: '#/components/schemas/GroupState'}

@@ -165,6 +165,8 @@ func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *S
 	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())
 	out.Retrying, out.LastFailure = int64(a.Retrying), timeOrZero(a.LastFailure)
 	out.BlockedKeys, out.BlockedSince = int64(a.BlockedKeys), timeOrZero(a.BlockedSince)
+	out.HeldSince, out.UnattendedSince = timeOrZero(a.HeldSince), timeOrZero(a.UnattendedSince)
+	out.Failing = domain.FailingMessages{Count: int64(a.Failing.Count), Since: timeOrZero(a.Failing.Since), Sequence: a.Failing.Seq, Attempts: a.Failing.Failures}
 	if out.Ready() > 0 {
 		out.Throttled = a.Throttled
 	}

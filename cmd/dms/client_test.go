@@ -146,6 +146,7 @@ func TestClientCommands(t *testing.T) {
 	var running sync.WaitGroup
 	for name, test := range map[string]func(*testing.T, string){
 		"targets": testTargets, "transfer": testMessageImportAndExport, "lost": testLostMessages, "push": testHTTPTargets, "bench": testBench,
+		"poison": testAFailingMessageIsNamed,
 	} {
 		running.Go(func() { run(name, test) })
 	}

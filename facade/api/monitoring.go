@@ -182,7 +182,16 @@ type GroupStats struct {
 	DeliveryState string     `json:"delivery_state,omitempty"`
 	SharedTopic   bool       `json:"shared_topic,omitempty"`  // it is the queue's subscription to the topic of another project that Name gives
 	MissingQueue  string     `json:"missing_queue,omitempty"` // the name of that queue, if it does not exist
+
+	FailingMessages *FailingMessages `json:"failing_messages,omitempty"`
 	GroupFlow
+}
+
+// FailingMessages describes the messages of a standard queue that keep failing. Sequence names the one with the most attempts.
+type FailingMessages struct {
+	Count    int64  `json:"count"`
+	Sequence uint64 `json:"sequence,omitempty"`
+	Attempts int    `json:"attempts,omitempty"`
 }
 
 // GroupFlow shows a group's health, whether it loses messages, and why its backlog grows or shrinks.

@@ -62,6 +62,9 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 	if q.Missing {
 		e.MissingQueue = q.Name
 	}
+	if f := g.Failing; f.Count > 0 {
+		e.FailingMessages = &api.FailingMessages{Count: f.Count, Sequence: f.Sequence, Attempts: f.Attempts}
+	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n
 	}

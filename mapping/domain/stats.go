@@ -52,6 +52,10 @@ type GroupStats struct {
 	LastFailure  time.Time // zero if unknown
 	DeadQueue    bool      // the backlog is the content of a dead-letter queue
 
+	HeldSince       time.Time // when the oldest delivery in flight began; zero without one
+	UnattendedSince time.Time // the same, among those whose consumer has not changed the visibility timeout
+	Failing         FailingMessages
+
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
 	HTTPTarget   bool
 	Unconfirmed  bool      // an SNS subscription that its endpoint has not confirmed
@@ -71,6 +75,15 @@ type GroupStats struct {
 	Throttled Throttle
 
 	Outcomes OutcomeTotals
+}
+
+// FailingMessages describes the unsettled messages of a standard queue that have failed at least five times.
+type FailingMessages struct {
+	Count int64
+	Since time.Time // the earliest first delivery
+	// The one that has failed most often. Sequence is 0 if all are redriven messages.
+	Sequence uint64
+	Attempts int
 }
 
 // Ready is the number of unsettled messages that are neither in flight nor delayed.

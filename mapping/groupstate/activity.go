@@ -31,6 +31,39 @@ type Activity struct {
 	BlockedKeys  int   `json:"b,omitempty"`
 	BlockedSince int64 `json:"s,omitempty"` // lowest first-delivery time among the failed messages that block FIFO keys, in Unix milliseconds
 	LastFailure  int64 `json:"f,omitempty"`
+	// When the oldest delivery in flight began, in Unix milliseconds: of all, and of those whose client has not changed the timeout.
+	HeldSince       int64           `json:"hs,omitempty"`
+	UnattendedSince int64           `json:"us,omitempty"`
+	Failing         FailingMessages `json:"fm,omitzero"`
+}
+
+// failingAfter is the number of failed attempts from which a message keeps failing.
+const failingAfter = 5
+
+// FailingMessages describes the messages of a standard queue that keep failing. On a FIFO queue they block their keys instead.
+type FailingMessages struct {
+	Count int   `json:"n"`
+	Since int64 `json:"s"` // the earliest first delivery, in Unix milliseconds
+	// The message with the most failures. Redriven messages are left out, because they have other sequences.
+	Seq      uint64 `json:"q,omitempty"`
+	Failures int    `json:"f,omitempty"`
+}
+
+func (f *FailingMessages) add(m *message, redriven bool, now int64) {
+	f.Count++
+	f.Since = min(cmp.Or(f.Since, now), m.blockedSince(now))
+	if !redriven && (m.failures > f.Failures || m.failures == f.Failures && m.seq < f.Seq) {
+		f.Seq, f.Failures = m.seq, m.failures
+	}
+}
+
+// addHeld records a message that is in flight.
+func (a *Activity) addHeld(m *message) {
+	b := m.batch
+	a.HeldSince = min(cmp.Or(a.HeldSince, b.delivered), b.delivered)
+	if _, extended := b.extended[slices.Index(b.seqs, m.seq)]; !extended {
+		a.UnattendedSince = min(cmp.Or(a.UnattendedSince, b.delivered), b.delivered)
+	}
 }
 
 // AddActivity adds the state's delayed messages, retrying messages and FIFO keys to the counts in a. It ignores messages before
@@ -38,8 +71,16 @@ type Activity struct {
 func (s *State) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, s.lastFailure.At)
 	for seq, m := range s.tracked {
+		if seq < first {
+			continue
+		}
+		if m.batch != nil {
+			a.addHeld(m)
+		}
+		if !s.ordered && m.failures >= failingAfter {
+			a.Failing.add(m, s.redriven, now)
+		}
 		switch {
-		case seq < first:
 		case m.batch != nil && m.failures > 0:
 			a.Retrying++
 		case m.batch == nil && m.deliverableAt() > now:

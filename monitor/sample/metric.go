@@ -82,6 +82,8 @@ const (
 	Throttled
 	needsAttention
 	Suspended
+	FailingMessages
+	LongestJob
 	groupMetrics
 )
 
@@ -111,7 +113,7 @@ func Metrics(level Level) []Metric {
 		{"oldest_message_age", Group, Gauge, "seconds", "Age of the oldest message the group has not settled.", "dms_group_oldest_message_age_seconds"},
 		{"time_to_drain", Group, Gauge, "seconds", "Estimated time to clear the backlog at the last minute's rate; 2592000 if it is not shrinking.", "dms_group_time_to_drain_seconds"},
 		{"growing_without_consumer", Group, Gauge, "boolean", "1 while messages arrive and no consumer is active.", "dms_group_growing_without_consumer"},
-		{"stuck_for", Group, Gauge, "seconds", "Time for which the group has settled nothing while messages were deliverable or failing.", "dms_group_stuck_seconds"},
+		{"stuck_for", Group, Gauge, "seconds", "Time for which the group has settled nothing while messages were deliverable or failing, or for which a hung consumer has held a message.", "dms_group_stuck_seconds"},
 		{"ready_messages", Group, Gauge, "count", "Unsettled messages that are neither in flight nor delayed.", "dms_group_messages_ready"},
 		{"delayed_messages", Group, Gauge, "count", "Messages hidden by a send, queue or retry delay.", "dms_group_messages_delayed"},
 		{"blocked_keys", Group, Gauge, "count", "Group keys of a FIFO queue whose first message has failed.", "dms_group_blocked_keys"},
@@ -135,6 +137,8 @@ func Metrics(level Level) []Metric {
 		{"throttled", Group, Gauge, "boolean", "1 while the group's rate or max_in_flight holds ready messages back.", "dms_group_throttled"},
 		{"needs_attention", Group, Gauge, "boolean", "1 while the group's health needs attention, for any reason.", "dms_group_needs_attention"},
 		{"suspended", Group, Gauge, "boolean", "1 while the messages of a subscription across projects wait for a missing grant.", "dms_group_suspended"},
+		{"failing_messages", Group, Gauge, "count", "Unsettled messages of a standard queue that have failed or timed out at least five times.", "dms_group_messages_failing"},
+		{"longest_job", Group, Gauge, "seconds", "Longest time for which a consumer has recently held a message and then acknowledged it; 0 if all jobs are short.", "dms_group_longest_job_seconds"},
 	}
 }
 

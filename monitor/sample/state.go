@@ -85,7 +85,7 @@ func (s *stateTrack) resume(at time.Time, r Row) {
 
 // expectsProgress reports whether the stuck clock runs. A recent failure bridges short retry delays, but cannot reach the threshold.
 func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold time.Duration) bool {
-	if g.Available == 0 || g.DeadQueue || g.Paused {
+	if g.Available == 0 || g.DeadQueue || g.Paused || k.jobs.isWorking(at, g) {
 		return false
 	}
 	if g.HasTarget && !g.HTTPTarget && g.Outstanding > 0 { // storing a copy is never a long job, but a request may be
@@ -112,7 +112,7 @@ func (k *track) updateState(at time.Time, g domain.GroupStats, passed Counts, th
 		s.growingSince, g.BlockedSince = time.Time{}, time.Time{}
 	}
 	if g.Paused {
-		g.BlockedKeys, g.BlockedSince = 0, time.Time{}
+		g.BlockedKeys, g.BlockedSince, g.Failing = 0, time.Time{}, domain.FailingMessages{}
 	}
 	if g.Paused || g.Throttled != "" {
 		s.growingSince, s.trend = time.Time{}, nil
@@ -136,6 +136,8 @@ func (k *track) condition(at time.Time, g domain.GroupStats, threshold time.Dura
 		return failingMessage, g.BlockedSince
 	case stuck:
 		return notAcknowledging, k.settles
+	case g.Failing.Count > 0 && at.Sub(g.Failing.Since) >= threshold:
+		return failingMessage, g.Failing.Since
 	case !k.state.growingSince.IsZero():
 		return backlogGrowing, k.state.growingSince
 	case g.DeadWaiting > 0:

@@ -34,9 +34,11 @@ func TestGroupStates(t *testing.T) {
 		"timeouts at the limit": {
 			group: figures{Available: 9, Outstanding: 2, Throttled: domain.ThrottledInFlight, LastFailure: start().Add(time.Second)}, traffic: polling, reason: "not_acknowledging", stuck: true,
 		},
-		"blocked key":       {group: figures{Available: 25, BlockedKeys: 1, BlockedSince: start()}, traffic: working, reason: "failing_message"},
-		"dead letters":      {group: figures{DeadWaiting: 2}, reason: "has_dead_letters"},
-		"dead-letter queue": {group: figures{Available: 12, DeadWaiting: 12, DeadQueue: true}, reason: "dead_letter_queue"},
+		"blocked key":            {group: figures{Available: 25, BlockedKeys: 1, BlockedSince: start()}, traffic: working, reason: "failing_message"},
+		"failing message":        {group: figures{Available: 3, Failing: domain.FailingMessages{Count: 1, Since: start()}}, traffic: working, reason: "failing_message"},
+		"paused failing message": {group: figures{Available: 3, Paused: true, Failing: domain.FailingMessages{Count: 1, Since: start()}}, reason: "none"},
+		"dead letters":           {group: figures{DeadWaiting: 2}, reason: "has_dead_letters"},
+		"dead-letter queue":      {group: figures{Available: 12, DeadWaiting: 12, DeadQueue: true}, reason: "dead_letter_queue"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)

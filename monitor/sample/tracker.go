@@ -32,6 +32,7 @@ type track struct {
 	points                     []point
 	state                      stateTrack
 	outcomes                   outcomeTrack
+	jobs                       jobTrack
 }
 
 type point struct {
@@ -69,6 +70,7 @@ func (t *Tracker) Resume(f Frame) {
 		k.settles = f.At.Add(-time.Duration(k.stuckFor) * time.Second)
 		k.state.resume(f.At, r)
 		k.outcomes.resume(f.At, r)
+		k.jobs.resume(f.At, r)
 	}
 }
 
@@ -147,8 +149,12 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}
+	k.jobs.advance(at, k.before, g, k.settled > before, t.threshold)
 	if k.settles.IsZero() || k.settled > before || !k.expectsProgress(at, g, t.threshold) {
 		k.settles = at
+	}
+	if k.jobs.isHung(at, g) && g.UnattendedSince.Before(k.settles) {
+		k.settles = g.UnattendedSince
 	}
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
 	k.outcomes.advance(at, g.Outcomes)
@@ -159,7 +165,7 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 	v[AvailableMessages], v[InFlightMessages] = g.Available, g.Outstanding
 	v[DeadAvailable] = g.DeadWaiting
 	k.stuckFor = int64(max(at.Sub(k.settles), 0) / time.Second)
-	v[StuckFor] = k.stuckFor
+	v[StuckFor], v[FailingMessages] = k.stuckFor, g.Failing.Count
 	v[ReadyMessages], v[DelayedMessages], v[BlockedKeys] = g.Ready(), g.Delayed+q.Scheduled, g.BlockedKeys
 	v[Paused], v[Throttled], v[Suspended] = flag(g.Paused), flag(g.Throttled != ""), flag(g.Suspended)
 	k.updateState(at, g, passed, t.threshold, v)
@@ -256,6 +262,7 @@ func (k *track) values(of Level) []int64 {
 	v := slices.Repeat([]int64{Missing}, groupMetrics)
 	v[ConsumedMessages], v[SkippedMessages], v[DeadEver] = k.settled+k.settledInGap, k.skipped, k.deadEver
 	v[DeliveredMessages], v[FailedMessages] = int64(k.totals.Delivered), int64(k.totals.Failed)
+	v[LongestJob] = int64(k.jobs.longest / time.Second)
 	k.outcomes.fill(v)
 	return v
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -33,6 +34,19 @@ type groupHealth struct {
 	NeedsAttention bool       `json:"needs_attention"`
 	SharedTopic    bool       `json:"shared_topic,omitempty"`
 	MissingQueue   string     `json:"missing_queue,omitempty"`
+
+	Failing *api.FailingMessages `json:"failing_messages,omitempty"`
+}
+
+// advice says which message or consumer holds a group up, or returns "".
+func (h groupHealth) advice(queue, group string) string {
+	switch f := api.Value(h.Failing); {
+	case f.Sequence != 0:
+		return fmt.Sprintf("message %d has failed %d times; to remove it: dms message skip %s %s %[1]d", f.Sequence, f.Attempts, queue, group)
+	case h.HealthReason == "not_acknowledging" && api.Value(h.InFlight) > 0:
+		return fmt.Sprintf("to see who holds its messages: dms group consumers %s %s", queue, group)
+	}
+	return ""
 }
 
 var (

@@ -49,6 +49,9 @@ func newStatus() *cobra.Command {
 		for _, l := range all {
 			h := l.health()
 			table = append(table, slices.Concat([]string{l.Queue, l.label}, h.healthCells(), h.backlogCells(l.Waiting, l.Dead), []string{l.delivery}))
+			if advice := h.advice(l.Queue, l.Group); advice != "" && !h.SharedTopic {
+				notes = append(notes, l.Queue+" "+l.label+": "+advice)
+			}
 			if h.NeedsAttention && l.target != nil && (api.Value(l.target.Status).Failing || h.state() == "failing") && lastFailure(l.target) != "" {
 				notes = append(notes, l.Queue+" "+l.label+": "+lastFailure(l.target))
 				notes = append(notes, responseNote(l.target)...)

@@ -61,7 +61,7 @@ groups:
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_stuck_seconds) > 900
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a backlog and has acknowledged nothing for {{ $value | humanizeDuration }}"
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has had unacknowledged messages for {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsconsumerstuck"
       - alert: DMSKeyBlocked
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_blocked_seconds) > 900
@@ -69,6 +69,16 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has had a group key blocked by a failing message for {{ $value | humanizeDuration }}"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmskeyblocked"
+      - alert: DMSMessageKeepsFailing
+        # A group that acknowledges nothing has the alert DMSConsumerStuck.
+        expr: |
+          max by (cluster, project, queue_id, queue, group_id, group) (dms_group_messages_failing) > 0
+            unless max by (cluster, project, queue_id, queue, group_id, group) (dms_group_stuck_seconds) > 600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has {{ $value }} messages that keep failing"
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagekeepsfailing"
       - alert: DMSFallingBehind
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_growing_seconds) > 900
         labels: {severity: warning}
@@ -126,14 +136,15 @@ groups:
           summary: "The cluster has lost quorum and has no leader"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsnoquorum"
       - alert: DMSReplicasBehind
-        expr: sum by (cluster, job) (dms_node_replicas{state=~"behind|offline"}) > 0
+        expr: sum by (cluster, job) (dms_node_replicas{state=~"behind|offline"}) > 0 unless on (cluster, job) ALERTS{alertname="DMSNodeDown"}
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} replicas are lagging or offline"
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsreplicasbehind"
       - alert: DMSReplicaLag
-        expr: max by (cluster, job, replica) (dms_node_replica_lag_seconds) > 2
+        # A node that is down also lags, but has its own alert.
+        expr: max by (cluster, job, replica) (dms_node_replica_lag_seconds) > 2 unless on (cluster, job) ALERTS{alertname="DMSNodeDown"}
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -85,7 +85,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
             exp_annotations:
-              summary: Group billing of queue orders has a backlog and has acknowledged nothing for 20m 0s
+              summary: Group billing of queue orders has had unacknowledged messages for 20m 0s
               runbook_url: /runbook#dmsconsumerstuck
 
   - name: a blocked backlog
@@ -191,8 +191,6 @@ tests:
       - {series: 'dms_node_ready{job="dms",instance="b"}', values: '0x30'}
       - {series: 'dms_node_meta_quorum{job="dms",instance="b"}', values: '1x5 0x25'}
       - {series: 'dms_node_meta_quorum{job="dms",instance="c"}', values: '1x10 0x20'}
-      - {series: 'dms_node_replicas{job="dms",instance="b",state="behind"}', values: '2x30'}
-      - {series: 'dms_node_replicas{job="dms",instance="b",state="current"}', values: '9x30'}
     alert_rule_test:
       - {alertname: DMSNodeDown, eval_time: 5m}
       - alertname: DMSNodeDown
@@ -211,6 +209,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: dms}
             exp_annotations: {summary: 'The cluster has lost quorum and has no leader', runbook_url: /runbook#dmsnoquorum}
+
+  - name: replicas stay behind although all nodes are up
+    interval: 30s
+    input_series:
+      - {series: 'dms_node_replicas{job="dms",instance="b",state="behind"}', values: '2x30'}
+      - {series: 'dms_node_replicas{job="dms",instance="b",state="current"}', values: '9x30'}
+    alert_rule_test:
       - alertname: DMSReplicasBehind
         eval_time: 12m
         exp_alerts:
@@ -230,6 +235,36 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: dms, replica: c}
             exp_annotations: {summary: 'Node c lags by 30s, which would delay a failover', runbook_url: /runbook#dmsreplicalag}
+
+  - name: a node that is down causes one alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="dms",instance="c"}', values: '1 0x20'}
+      - {series: 'dms_node_replica_lag_seconds{job="dms",instance="a",replica="c"}', values: '0+60x21'}
+      - {series: 'dms_node_replicas{job="dms",instance="a",state="offline"}', values: '0 7x20'}
+    alert_rule_test:
+      - {alertname: DMSReplicaLag, eval_time: 15m}
+      - {alertname: DMSReplicasBehind, eval_time: 15m}
+      - alertname: DMSNodeDown
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: dms, instance: c}
+            exp_annotations: {summary: Node c is unreachable, runbook_url: /runbook#dmsnodedown}
+
+  - name: a message keeps failing in a group that works, and in one that is stuck
+    interval: 1m
+    input_series:
+      - {series: 'dms_group_messages_failing{queue="orders",group="billing"}', values: '2x20'}
+      - {series: 'dms_group_stuck_seconds{queue="orders",group="billing"}', values: '0x20'}
+      - {series: 'dms_group_messages_failing{queue="orders",group="broken"}', values: '9x20'}
+      - {series: 'dms_group_stuck_seconds{queue="orders",group="broken"}', values: '0+60x20'}
+    alert_rule_test:
+      - {alertname: DMSMessageKeepsFailing, eval_time: 10m}
+      - alertname: DMSMessageKeepsFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, queue: orders, group: billing}
+            exp_annotations: {summary: Group billing of queue orders has 2 messages that keep failing, runbook_url: /runbook#dmsmessagekeepsfailing}
 
   - name: a node that stops pushing is down, unlike an upgraded node or a removed scrape target
     interval: 1m
@@ -594,4 +629,4 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {severity: warning, cluster: oslo, project: p, queue_id: q, queue: orders, group_id: g, group: billing}
-            exp_annotations: {summary: Group billing of queue orders has a backlog and has acknowledged nothing for 20m 0s, runbook_url: /runbook#dmsconsumerstuck}
+            exp_annotations: {summary: Group billing of queue orders has had unacknowledged messages for 20m 0s, runbook_url: /runbook#dmsconsumerstuck}
