@@ -124,7 +124,9 @@ func cycling(queues, consumers int) func(context.Context, *side, options) ([2]fl
 			receivers := startWorkers(ctx, consumers, func(ctx context.Context, i int) (step, error) {
 				return all[i%queues].consumer(ctx, i+1, 0, bulkBatch, checkPlainBody) // not at the node of the queue's only producer
 			})
-			return throughput(b, o, unlimited, startProducers(ctx, all, 1), receivers)
+			senders := startProducers(ctx, all, 1)
+			_ = receivers.wait(patience, senders.messages.Load()+int64(queues)) // the first polls may be slow; throughput reports a failure
+			return throughput(b, o, unlimited, senders, receivers)
 		})
 	}
 }
