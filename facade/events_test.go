@@ -178,7 +178,7 @@ func TestEventsSendSnapshotThenChanges(t *testing.T) {
 	want := []string{
 		`alarms {"full":true,"changed":[],"removed":[]}`,
 		`groups {"full":true,"changed":[{"id":"g-` + queueID + `","queue_id":"` + queueID + `","name":"billing","available_messages":3,"in_flight_messages":0,"dead_letters":0,"waiting_consumers":0,"oldest_message_at":"2027-01-15T08:00:00Z",` +
-			`"ready_messages":3,"delayed_messages":0,"blocked_keys":0,"consumed_total":null,"dead_letter_queue":false,"state":"unknown","reason":"no_recent_sample","since":null,` +
+			`"ready_messages":3,"delayed_messages":0,"blocked_keys":0,"consumed_total":null,"dead_letter_queue":false,"state":"unknown","reason":"no_recent_sample","since":null,"has_delivery_settings":false,` +
 			`"health":"unknown","recently_discarded":null,"recently_expired":null,"in_per_second":null,"out_per_second":null,` +
 			`"health_reason":"no_recent_sample","health_since":null,"needs_attention":false}],"removed":[]}`,
 		`jobs {"full":true,"changed":[],"removed":[]}`,

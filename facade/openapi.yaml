@@ -7234,6 +7234,7 @@ components:
             attempts: {type: integer, description: The failed attempts of that message.}
         consumed_total: {type: [integer, 'null'], description: Messages ever settled as of the latest sample.}
         dead_letter_queue: {type: boolean, description: The backlog is the content of a dead-letter queue and is included in dead_letters.}
+        has_delivery_settings: {type: boolean, description: 'The group has a target or a delivery policy, which the list of the queue''s groups shows.'}
         state: {$ref: '#/components/schemas/GroupState'}
         reason: {$ref: '#/components/schemas/GroupReason'}
         since: {type: [string, 'null'], format: date-time, description: When the problem began. Null if healthy or unknown.}

@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
-	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 
 	"golang.org/x/sync/semaphore"
@@ -52,13 +50,6 @@ type statsCollector struct {
 	mu              sync.Mutex
 	dirty           map[string]bool // subject tokens of the groups whose dead letters have changed
 	hibernatedStale bool
-}
-
-// cachedJournal is the journal of a queue without a coordinator, with the record that was current when it was read.
-type cachedJournal struct {
-	journal *coordinator.OfflineState
-	record  *schema.Record
-	first   uint64 // the stream's first sequence before the journal was read
 }
 
 type deadLetterCounts struct {
@@ -147,33 +138,29 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*StreamSta
 		f.deadAt = deadLog.First // dead letters have expired, possibly in any group
 		clear(f.dead)
 	}
+	loaded, err := f.loadQueues(ctx, selected)
+	if err != nil {
+		return nil, err
+	}
 	live := make(map[domain.GroupID]bool)
-	for _, id := range slices.Sorted(maps.Keys(selected)) {
-		stream := selected[id]
-		if !stream.Led {
-			all = append(all, domain.QueueStats{Ref: domain.QueueRef{Project: f.s.store.ID, Queue: id}, Unknown: true})
+	for _, l := range loaded {
+		unknown := domain.QueueStats{Ref: domain.QueueRef{Project: f.s.store.ID, Queue: l.id}, Unknown: true}
+		if l.deleted {
 			continue
 		}
-		q, err := f.s.store.Queue(ctx, id)
-		if store.Has(err, errcode.QueueNotFound) {
-			continue // the queue was just deleted
+		if l.queue == nil {
+			all = append(all, unknown)
+			continue
 		}
+		one, err := f.queue(ctx, l, dirty, deadLog != nil)
 		if store.Unreadable(err) {
-			all = append(all, domain.QueueStats{Ref: domain.QueueRef{Project: f.s.store.ID, Queue: id}, Unknown: true})
+			all = append(all, unknown)
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		one, err := f.queue(ctx, q, stream.StreamStats, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
-		if store.Unreadable(err) {
-			all = append(all, domain.QueueStats{Ref: q.Ref, Unknown: true})
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		one.Scheduled = f.countScheduled(ctx, id, stream.StreamStats, logs[schema.DelayStream])
+		one.Scheduled = f.countScheduled(ctx, l.id, l.stream.StreamStats, logs[schema.DelayStream])
 		for _, g := range one.Groups {
 			live[g.ID] = true
 		}
@@ -198,31 +185,17 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*StreamSta
 	return all, nil
 }
 
-func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamStats, dirty map[string]bool, deadLettered bool, again rereads) (domain.QueueStats, error) {
+func (f *statsCollector) queue(ctx context.Context, l loadedQueue, dirty map[string]bool, deadLettered bool) (domain.QueueStats, error) {
+	q, r, log := l.queue, l.record, l.stream.StreamStats
 	out := domain.QueueStats{
 		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
 		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
 	}
-	if again.record {
-		q.Invalidate()
-	}
-	r, err := f.s.store.RecordOf(ctx, q)
-	if err != nil {
-		return out, err
-	}
 	now := q.Settings(r)
 	f.settings[q.Ref.Queue] = queueSettings{now, r}
 	out.Retention, out.Keep, out.MaxBytes = now.Retention, now.Keep, now.MaxBytes
-	standings := log.Groups
-	if log.Coordinated {
-		delete(f.journals, q.Ref.Queue)
-	} else {
-		if standings, err = f.withoutCoordinator(ctx, q, r, log.First, again.journal); err != nil {
-			return out, store.ToError(err)
-		}
-		if journal := f.journals[q.Ref.Queue].journal; journal != nil {
-			log.RetainedRange = journal.RetainedRange()
-		}
+	if l.offline.journal != nil {
+		log.RetainedRange = l.offline.journal.RetainedRange()
 	}
 	visible := log.visible()
 	out.Messages, out.First, out.Last = int64(visible.Messages), visible.First, visible.Last
@@ -231,8 +204,8 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 		if r.Stream.NeverWoken() {
 			at.Totals = &coordinator.Totals{}
 		}
-		if i := slices.IndexFunc(standings, func(s coordinator.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
-			at = standings[i]
+		if i := slices.IndexFunc(l.groups, func(s coordinator.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
+			at = l.groups[i]
 		}
 		one, err := f.group(ctx, q, g, log, at)
 		if err != nil {
@@ -240,7 +213,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 		}
 		if deadLettered && (q.DeadLetters() || g.Redriven) {
 			have, ok := f.dead[g.ID]
-			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]coordinator.StateSummary{at.Dead, at.Redriven} {
+			if !ok || l.again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]coordinator.StateSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
 					return out, store.ToError(err)
 				}
@@ -255,27 +228,6 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 		}
 		out.Groups = append(out.Groups, one)
 	}
-	err = f.addSharing(ctx, q, r, &out)
+	err := f.addSharing(ctx, q, r, &out)
 	return out, err
-}
-
-// withoutCoordinator returns the progress of a queue's groups from its journal. They are idle, so it rereads that only occasionally.
-func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue, r *schema.Record, first uint64, refresh bool) ([]coordinator.GroupSummary, error) {
-	if r.Stream.NeverWoken() {
-		return nil, nil
-	}
-	known, at := f.journals[q.Ref.Queue], coordinator.Retained{First: first, DeadFirst: f.deadAt}
-	if known.journal != nil && known.journal.Outdated(r, at) {
-		known.journal = nil
-	}
-	// Reread the journal if it may be stale. Otherwise recently consumed or purged messages would count as expired.
-	if known.journal == nil || refresh || first != known.first || r.Stream.Hibernated() && r != known.record {
-		journal, err := f.s.coordinators.ReadOfflineState(ctx, q, known.journal)
-		if err != nil {
-			return nil, err
-		}
-		known = cachedJournal{journal, r, first}
-		f.journals[q.Ref.Queue] = known
-	}
-	return known.journal.Statistics(r, at), nil
 }

@@ -20,7 +20,8 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 		l.Floor = max(g.Start, 1) - 1
 	}
 	out = domain.GroupStats{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
-	out.Paused, out.PausedAt = g.Routing().Delivery.Paused, timeOrZero(g.PausedAt)
+	delivery := g.Routing().Delivery
+	out.HasPolicy, out.Paused, out.PausedAt = delivery != domain.DeliveryPolicy{}, delivery.Paused, timeOrZero(g.PausedAt)
 	if at.Totals != nil {
 		out.Outcomes = at.Totals.Stats()
 	}

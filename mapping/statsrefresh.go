@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/crc32"
 	"sync"
+	"time"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
@@ -20,12 +21,17 @@ const (
 	hibernatedRefreshPasses = 60
 	// After maxCachedPasses an unchanged stream is reread anyway, in case a stale leader served the last read.
 	maxCachedPasses = 360
+	// After a longer pause between passes, a coordinator may have started and stopped unseen. Nodes other than the monitoring leader
+	// make a pass only on request.
+	maxPassPause = time.Minute
 )
 
 // refreshSchedule decides which cached data the statistics collector rereads in each of its periodic sampling passes.
 type refreshSchedule struct {
 	pass                    int
 	records, journals, dead streamChange
+	began                   time.Time // of the current pass
+	afterPause              bool      // see maxPassPause
 
 	gaps gapDetector
 	// trustedFrom is the first pass that relied on notifications for the records of hibernating queues, or 0.
@@ -44,6 +50,7 @@ type rereads struct{ record, journal, dead bool }
 // begin starts the next sampling pass, and checks which shared streams have changed.
 func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string]*StreamStats) {
 	r.pass++
+	r.afterPause, r.began = time.Since(r.began) > maxPassPause, time.Now()
 	r.checkRecords(logs[schema.CtlStream])
 	r.dead.update(r.pass, logs[schema.DeadStream])
 	// The nodes' statistics omit the stream of journals. Request its state only if that can save more than one read.
@@ -106,6 +113,9 @@ func (r *refreshSchedule) of(id domain.QueueID, hibernated bool) rereads {
 		round = hibernatedRefreshPasses
 	}
 	again := rereads{r.due(r.records, part, round), r.due(r.journals, part, round), r.due(r.dead, part, round)}
+	if r.afterPause {
+		again.journal, again.dead = again.journal || r.journals.pass == r.pass, again.dead || r.dead.pass == r.pass
+	}
 	if hibernated { // the journal changes only after a resume, which also changes the record
 		again.record = again.record && (r.trustedFrom == 0 || r.pass < r.trustedFrom)
 		again.journal = false

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
@@ -91,6 +92,52 @@ func TestStatsFollowQueueActiveOnlyBetweenPasses(t *testing.T) {
 	}
 }
 
+func TestStatsAfterAPauseSeeACoordinatorThatHasStopped(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	nodes := threeNodes(t, p)
+	s, release, err := nodes[1].session(t.Context(), p.ID)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	var groups []domain.GroupRef
+	for i := range 4 { // without a pause, a pass rereads only a sixth of the journals
+		queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Name: fmt.Sprint("q", i)})
+		send(t, nodes[0], queue, "a")
+		groups = append(groups, group)
+	}
+	// The statistics have no reports of coordinators, as if those had stopped.
+	check := func(want int64) {
+		t.Helper()
+		var logs []StreamStats
+		enginetest.Wait(t, func() string {
+			logs = readStreamStats(t, p.ID)
+			for name, log := range mergeStreamStats(logs) {
+				if !log.Led {
+					return name + " has no leader"
+				}
+			}
+			return ""
+		})
+		s.stats.schedule.began = time.Time{}
+		all, err := nodes[1].Stats(t.Context(), p.ID, logs)
+		if err != nil || len(all) != len(groups) {
+			t.Fatalf("got %+v, %v", all, err)
+		}
+		for _, q := range all {
+			if len(q.Groups) != 1 || q.Groups[0].Available != want {
+				t.Errorf("got %+v, want a backlog of %d", q, want)
+			}
+		}
+	}
+	check(1)
+	for _, g := range groups {
+		acknowledge(t, nodes[0], g, domain.Live, acks(receiveExactly(t, nodes[0], g, 1)), 1)
+	}
+	check(0)
+}
+
 // onRequest is a context that calls a function when a request first uses it.
 type onRequest struct {
 	context.Context
@@ -156,8 +203,12 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 
 			ctx, resume := t.Context(), sync.OnceFunc(func() { send(t, b, resumed, "a") })
 			if c.midPass {
-				// This deleted queue has the highest ID, so the sampling pass looks it up last.
-				old = append(old, StreamStats{Name: schema.StreamName("ffffffff-ffff-4fff-bfff-ffffffffffff"), Led: true})
+				// The sampling pass counts the queue's delayed messages after it has read the queue.
+				if err := s.store.DelayStore.Ensure(ctx); err != nil {
+					t.Fatal(err)
+				}
+				old = append(old, StreamStats{Name: schema.DelayStream, Led: true, Messages: 1})
+				s.stats.scheduled[resumed.Queue] = scheduledCount{messages: 1}
 				delete(s.stats.settings, resumed.Queue)
 				ctx = onRequest{ctx, func() {
 					if _, read := s.stats.settings[resumed.Queue]; read {

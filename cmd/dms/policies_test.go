@@ -8,7 +8,8 @@ func testPolicies(t *testing.T, q string) {
 	}
 	fails(t, "has no policy", "policy show", q)
 	fails(t, "aws:sourceVpc", "policy set", q, file("*", `"StringEquals":{"aws:sourceVpc":"a"}`))
-	succeeds(t, "", "message send", q, "x") // status skips idle queues
+	succeeds(t, "", "group create --rate 1", q, "guarded") // status lists only the groups with a backlog and delivery settings
+	succeeds(t, "", "message send", q, "x")
 	succeeds(t, "", "policy set", q, file("*", ""))
 	succeeds(t, "Guard", "policy show", q)
 	succeeds(t, `queue "`+q+`" is omitted`, "status")
@@ -22,6 +23,7 @@ func testPolicies(t *testing.T, q string) {
 	succeeds(t, "", "message send", q, "x")
 	succeeds(t, "", "policy delete", q)
 	fails(t, "has no policy", "policy show", q)
+	succeeds(t, "", "group delete --yes", q, "guarded")
 
 	succeeds(t, "", "topic create guarded")
 	succeeds(t, "", "policy set topic:guarded", file("sns:Publish", ""))

@@ -183,7 +183,8 @@ type GroupStats struct {
 	SharedTopic   bool       `json:"shared_topic,omitempty"`  // it is the queue's subscription to the topic of another project that Name gives
 	MissingQueue  string     `json:"missing_queue,omitempty"` // the name of that queue, if it does not exist
 
-	FailingMessages *FailingMessages `json:"failing_messages,omitempty"`
+	HasDeliverySettings bool             `json:"has_delivery_settings"` // it has a target or a delivery policy
+	FailingMessages     *FailingMessages `json:"failing_messages,omitempty"`
 	GroupFlow
 }
 

@@ -57,7 +57,7 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 		Waiting: g.Waiting, Oldest: timestampOrNil(g.Oldest), Ready: g.Ready(), Delayed: g.Delayed + g.Source(q).Scheduled,
 		BlockedKeys: g.BlockedKeys, DeadQueue: g.DeadQueue, State: status.State, Reason: status.Reason, Since: timestampOrNil(status.Since),
 		DeliveryState: deliveryState(g.Paused, g.Throttled), GroupFlow: newGroupFlow(sample.Assess(now, q, g, latest), latest),
-		SharedTopic: g.SharedTopic != nil,
+		SharedTopic: g.SharedTopic != nil, HasDeliverySettings: g.HasTarget || g.HasPolicy,
 	}
 	if q.Missing {
 		e.MissingQueue = q.Name

@@ -70,6 +70,7 @@ type GroupStats struct {
 	Suspended   bool        // a grant is missing, so its messages wait
 	SharedTopic *QueueStats // without its groups; set where the subscribed queue lists the subscription
 
+	HasPolicy bool      // it has a delivery policy
 	Paused    bool      // by its delivery policy
 	PausedAt  time.Time // start of the pause; zero if unknown
 	Throttled Throttle

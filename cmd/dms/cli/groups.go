@@ -23,7 +23,7 @@ func newGroup() *cobra.Command {
 			groupHealth
 		}
 		all := []listed{}
-		health, _ := s.health(q.ID)
+		health := s.health(q.ID)
 		table := [][]string{slices.Concat([]string{"NAME"}, healthHeader, backlogHeader, []string{"CONSUMED", "DELIVERY"})}
 		for _, g := range groups {
 			h := health(g.ID)

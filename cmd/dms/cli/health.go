@@ -95,46 +95,48 @@ func rateCell(perSecond *float64) string {
 	return strconv.FormatFloat(*perSecond, 'f', -1, 64)
 }
 
-// health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the counts are still shown
-// while the statistics are unavailable. idle reports whether a listed queue is known to have no backlog and to need no attention.
-func (s *session) health(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
-	return s.healthReport(queue).index()
+// health returns a lookup by group ID for one queue. A failure is only a warning, so that the counts are still shown while the
+// statistics are unavailable.
+func (s *session) health(queue string) (lookup func(group string) groupHealth) {
+	report, err := s.healthReport(queue)
+	s.warnOfNoHealth(err)
+	return report.index()
 }
 
 type healthReport struct {
-	Queues []api.QueueStats
-	Groups []struct {
-		ID, Name  string
-		Queue     string `json:"queue_id"`
-		Available int64  `json:"available_messages"`
-		Dead      int64  `json:"dead_letters"`
-		groupHealth
-	}
+	Complete bool
+	Queues   []api.QueueStats
+	Groups   []reportedGroup
 }
 
-func (s *session) healthReport(queue string) (report healthReport) {
-	if err := s.Call(s.cmd.Context(), http.MethodGet, "/health?queue_id="+queue, nil, &report); err != nil {
+type reportedGroup struct {
+	ID, Name            string
+	Queue               string `json:"queue_id"`
+	Available           int64  `json:"available_messages"`
+	Dead                int64  `json:"dead_letters"`
+	HasDeliverySettings *bool  `json:"has_delivery_settings"` // nil from an earlier server
+	groupHealth
+}
+
+// healthReport returns the report on one queue or, with "", on all.
+func (s *session) healthReport(queue string) (report healthReport, err error) {
+	err = s.Call(s.cmd.Context(), http.MethodGet, "/health?queue_id="+queue, nil, &report)
+	return report, err
+}
+
+func (s *session) warnOfNoHealth(err error) {
+	if err != nil {
 		s.cmd.PrintErrln("warning: group states are unavailable:", Plain(err.Error()))
 	}
-	return report
 }
 
-func (report healthReport) index() (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
+func (report healthReport) index() (lookup func(group string) groupHealth) {
 	byID := make(map[string]groupHealth, len(report.Groups))
-	idleGroups, messages := make(map[string]int64), make(map[string]int64)
 	for _, g := range report.Groups {
-		if byID[g.ID] = g.groupHealth; !g.SharedTopic && !g.NeedsAttention && g.Available+g.Dead+api.Value(g.Delayed) == 0 {
-			idleGroups[g.Queue]++
-		}
+		byID[g.ID] = g.groupHealth
 	}
-	for _, q := range report.Queues {
-		messages[string(q.ID)] = q.Messages
-	}
-	lookup = func(group string) groupHealth {
+	return func(group string) groupHealth {
 		return cmp.Or(byID[group], groupHealth{State: "unknown", Reason: "no_recent_sample"})
-	}
-	return lookup, func(q api.Queue) bool { // the report can be older than the listing
-		return idleGroups[q.ID] == int64(q.Groups) && messages[q.ID] == int64(q.Messages) && (q.Groups > 0 || q.Messages == 0)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"dms/facade/client"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 )
 
 // storageWarning is the percentage of the storage quota from which "dms status" warns.
@@ -100,28 +101,97 @@ func (s *session) sharedTarget(q api.Queue, topic string) *api.GroupTarget {
 	return nil
 }
 
+// statusLines takes the lines from the health report. It lists a queue's groups only if the report lacks something that they show.
 func (s *session) statusLines() ([]statusLine, error) {
-	queues, err := s.Queues(s.cmd.Context())
-	if err != nil {
-		return nil, err
+	report, unavailable := s.healthReport("")
+	queues, groups := make([]api.Queue, len(report.Queues)), make(map[string][]reportedGroup, len(report.Queues))
+	for i, q := range report.Queues {
+		queues[i] = api.Queue{ID: string(q.ID), Name: q.Name, Messages: q.Messages}
+		groups[string(q.ID)] = nil
 	}
-	report := s.healthReport("")
-	health, idle := report.index()
-	all := s.sharedLines(report, queues)
-	for _, q := range slices.DeleteFunc(queues, idle) {
-		groups, err := s.Groups(s.cmd.Context(), q.ID)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusForbidden { // such as by the queue's policy
-			s.cmd.PrintErrln(Plain(fmt.Sprintf("warning: queue %q is omitted: %s", q.Name, e.Message)))
-			continue
+	for _, g := range report.Groups {
+		if !g.SharedTopic {
+			groups[g.Queue] = append(groups[g.Queue], g)
 		}
-		if err != nil {
+	}
+	if !report.Complete {
+		var err error
+		if queues, err = s.Queues(s.cmd.Context()); err != nil {
 			return nil, err
 		}
-		if len(groups) == 0 && q.Messages > 0 {
-			all = append(all, statusLine{Queue: q.Name, Waiting: q.Messages, label: "(none)", delivery: "-"})
+	}
+	s.warnOfNoHealth(unavailable)
+	all := s.sharedLines(report, queues)
+	var unclear []api.Queue
+	for _, q := range queues {
+		reported, known := groups[q.ID]
+		if lines, ok := reportedLines(q, reported); ok && (known || q.Groups == 0) {
+			all = append(all, lines...)
+		} else {
+			unclear = append(unclear, q)
+		}
+	}
+	listed, err := s.listedLines(unclear, report.index())
+	return append(all, listed...), err
+}
+
+// reportedLines returns a queue's lines, unless they need the listing of its groups: for delivery settings or for dead letters.
+func reportedLines(q api.Queue, groups []reportedGroup) (lines []statusLine, ok bool) {
+	if len(groups) == 0 {
+		return linesWithoutGroup(q), true
+	}
+	for _, g := range groups {
+		if !g.isShown(g.Available, g.Dead) {
+			continue
+		}
+		if g.Dead > 0 || g.DeadQueue || api.ValueOr(g.HasDeliverySettings, true) {
+			return nil, false
+		}
+		lines = append(lines, statusLine{Queue: q.Name, Group: g.Name, Waiting: g.Available, groupHealth: &g.groupHealth, label: g.Name, delivery: "-"})
+	}
+	return lines, true
+}
+
+func linesWithoutGroup(q api.Queue) []statusLine {
+	if q.Messages == 0 {
+		return nil
+	}
+	return []statusLine{{Queue: q.Name, Waiting: q.Messages, label: "(none)", delivery: "-"}}
+}
+
+func (h groupHealth) isShown(backlog, deadLetters int64) bool {
+	return h.NeedsAttention || backlog > 0 || deadLetters > 0 || api.Value(h.Delayed) > 0
+}
+
+// concurrentListings is how many queues "dms status" asks for their groups at a time.
+const concurrentListings = 8
+
+// listedLines returns the lines of some queues from the listings of their groups.
+func (s *session) listedLines(queues []api.Queue, health func(group string) groupHealth) (all []statusLine, _ error) {
+	listings, rejections := make([][]api.Group, len(queues)), make([]*client.Error, len(queues))
+	requests, ctx := errgroup.WithContext(s.cmd.Context())
+	requests.SetLimit(concurrentListings)
+	for i, q := range queues {
+		requests.Go(func() (err error) {
+			listings[i], err = s.Groups(ctx, q.ID)
+			if e, ok := errors.AsType[*client.Error](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound) {
+				rejections[i], err = e, nil // such as by the queue's policy, or because it was just deleted
+			}
+			return err
+		})
+	}
+	if err := requests.Wait(); err != nil {
+		return nil, err
+	}
+	for i, q := range queues {
+		groups := listings[i]
+		if e := rejections[i]; e != nil {
+			s.cmd.PrintErrln(Plain(fmt.Sprintf("warning: queue %q is omitted: %s", q.Name, e.Message)))
+		} else if len(groups) == 0 {
+			all = append(all, linesWithoutGroup(q)...)
 		}
 		for _, g := range groups {
-			if h := health(g.ID); h.NeedsAttention || g.Available > 0 || api.Value(g.DeadAvailable) > 0 || h.Delayed != nil && *h.Delayed > 0 {
+			if h := health(g.ID); h.isShown(g.Available, api.Value(g.DeadAvailable)) {
 				all = append(all, statusLine{q.Name, g.Name, g.Available, h.deadLetters(g), &h, g.DeliveryState, groupLabel(g, groups), deliveryCell(g), g.Target})
 			}
 		}

@@ -110,7 +110,7 @@ func newSubscriptions() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		health, _ := s.health(t.ID)
+		health := s.health(t.ID)
 		table := [][]string{{"ENDPOINT", "HEALTH", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "DELIVERY", "LAST ERROR"}}
 		for _, g := range groups {
 			row := subscriptionRow(g, health(g.ID))
