@@ -41,7 +41,7 @@ func brokerOf(f *fake, target *domain.GroupTarget) ports.Broker {
 	return fakeBroker{fake: f, fakeTargets: fakeTargets{w, target}, fakeTriage: fakeTriage{w}, fakeSQS: fakeSQS{w}, fakeFilterTests: fakeFilterTests{w}}
 }
 
-func (b fakeBroker) SelectQueues(ctx context.Context, p tenancy.ProjectID, limit int, wanted func(domain.QueueID, string) bool) ([]domain.Queue, error) {
+func (b fakeBroker) SelectQueues(ctx context.Context, p tenancy.ProjectID, _ domain.Detail, limit int, wanted func(domain.QueueID, string) bool) ([]domain.Queue, error) {
 	all, err := b.Queues(ctx, p)
 	all = slices.DeleteFunc(all, func(q domain.Queue) bool { return !wanted(q.Ref.Queue, q.Name) })
 	slices.SortFunc(all, func(a, b domain.Queue) int { return strings.Compare(a.Name, b.Name) })

@@ -85,7 +85,7 @@ func (s *session) deadLetterQueueOf(ctx context.Context, q domain.Queue, g schem
 
 // deadLetterSources returns the SQS queues and the subscriptions whose dead-letter queue is q.
 func (s *session) deadLetterSources(ctx context.Context, q *store.Queue) (sources []domain.Group, _ error) {
-	listed, err := s.store.Catalog.List(ctx)
+	listed, err := s.store.Catalog.List(ctx, domain.WithSettings)
 	targets := domain.DeadQueues(currentSettings(listed))
 	for _, source := range listed {
 		if targets[source.Ref.Queue].Ref == q.Ref {

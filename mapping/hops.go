@@ -20,7 +20,7 @@ func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (domain.Flows,
 }
 
 func (s *session) flows(ctx context.Context) (domain.Flows, error) {
-	listed, err := s.store.Catalog.List(ctx)
+	listed, err := s.store.Catalog.List(ctx, domain.WithSettings)
 	if err != nil {
 		return nil, err
 	}

@@ -119,7 +119,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 		return err
 	}
 	defer release()
-	queues, err := s.store.Catalog.List(ctx)
+	queues, err := s.store.Catalog.ListUncached(ctx)
 	if err != nil {
 		return err
 	}

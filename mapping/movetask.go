@@ -42,7 +42,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		j.Request.Target = domain.ToOther
 	}
 	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
-		queues, err := s.store.Catalog.List(ctx)
+		queues, err := s.store.Catalog.List(ctx, domain.NamesOnly)
 		if err != nil {
 			return domain.Job{}, store.ToError(err)
 		}

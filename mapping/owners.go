@@ -17,7 +17,7 @@ import (
 // Configurations lists all queues of a project with their groups and tags, without counters.
 func (b *Broker) Configurations(ctx context.Context, id tenancy.ProjectID) ([]domain.Configuration, error) {
 	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Configuration, error) {
-		listed, err := s.store.Catalog.List(ctx)
+		listed, err := s.store.Catalog.List(ctx, domain.WithSettings)
 		all := make([]domain.Configuration, len(listed))
 		for i, q := range currentSettings(listed) {
 			r := listed[i].Record

@@ -173,7 +173,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated 
 	if n < limit.limit {
 		return n, nil
 	}
-	listed, err := s.store.Catalog.List(ctx)
+	listed, err := s.store.Catalog.List(ctx, domain.NamesOnly)
 	all := currentSettings(listed)
 	if limit.topics {
 		return domain.CountTopics(all), err

@@ -134,7 +134,7 @@ const nameListingTimeout = 2 * time.Second
 // Queues lists all queues of a project, newest first.
 func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Queue, error) {
 	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Queue, error) {
-		all, err := s.store.Catalog.List(ctx)
+		all, err := s.store.Catalog.List(ctx, domain.WithCounts)
 		if err != nil {
 			return nil, err
 		}
@@ -145,11 +145,17 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Que
 	})
 }
 
-// SelectQueues returns the first limit queues by name that wanted accepts, without message counts. Its cost depends on its result.
-func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
-	return inSession(ctx, b.session, id, func(s *session) ([]domain.Queue, error) {
-		selected, err := s.store.Catalog.Select(ctx, limit, wanted)
-		return currentSettings(selected), err
+// SelectQueues returns the first limit queues by name that wanted accepts. The number of its requests depends only on its result.
+func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, detail domain.Detail, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
+	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Queue, error) {
+		selected, err := s.store.Catalog.Select(ctx, detail, limit, wanted)
+		if err == nil && detail == domain.WithCounts {
+			err = s.countVisible(ctx, selected)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return currentSettings(selected), nil
 	})
 }
 

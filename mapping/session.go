@@ -56,7 +56,6 @@ type session struct {
 
 	idlePolls idlePolls
 
-	queueNames    sync.Map            // caches queue IDs by name, for SQS requests
 	finding       *semaphore.Weighted // see maxConcurrentFinds
 	findingShared *semaphore.Weighted // see maxSharedFinds
 	partnerFinds  partnerTurns

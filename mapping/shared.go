@@ -56,7 +56,7 @@ func (b *Broker) FindShared(ctx context.Context, owner tenancy.ProjectID, name s
 
 // queueNamedFor is queueNamed for another project.
 func (s *session) queueNamedFor(ctx context.Context, partner tenancy.ProjectID, name string, uncached bool) (ref domain.QueueRef, err error) {
-	if _, cached := s.queueNames.Load(name); cached && !uncached {
+	if _, cached := s.store.Catalog.CachedID(name); cached && !uncached {
 		return s.queueNamed(ctx, s.findingShared, name, false)
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)

@@ -36,8 +36,8 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 // queueNamed is QueueNamed. A lookup without the cache takes one of the slots.
 func (s *session) queueNamed(ctx context.Context, slots *semaphore.Weighted, name string, sure bool) (domain.QueueRef, error) {
 	id := s.store.ID
-	if known, ok := s.queueNames.Load(name); ok && !sure {
-		return domain.QueueRef{Project: id, Queue: known.(domain.QueueID)}, nil
+	if known, ok := s.store.Catalog.CachedID(name); ok && !sure {
+		return domain.QueueRef{Project: id, Queue: known}, nil
 	}
 	waiting, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
@@ -47,10 +47,8 @@ func (s *session) queueNamed(ctx context.Context, slots *semaphore.Weighted, nam
 	defer slots.Release(1)
 	queue, err := s.store.Catalog.FindByName(ctx, name)
 	if err != nil {
-		s.queueNames.Delete(name)
 		return domain.QueueRef{}, err
 	}
-	s.queueNames.Store(name, queue)
 	return domain.QueueRef{Project: id, Queue: queue}, nil
 }
 

@@ -74,7 +74,7 @@ func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dom
 		return nil, err
 	}
 	return inSession(ctx, b.session, id, func(s *session) ([]domain.TaggedQueue, error) {
-		queues, err := s.store.Catalog.List(ctx)
+		queues, err := s.store.Catalog.List(ctx, domain.WithSettings)
 		if err != nil {
 			return nil, err
 		}

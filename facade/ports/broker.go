@@ -23,8 +23,8 @@ type Queues interface {
 	CreateQueue(context.Context, tenancy.ProjectID, domain.NewQueue) (domain.Queue, error)
 	// Queues lists all queues of the project, newest first.
 	Queues(context.Context, tenancy.ProjectID) ([]domain.Queue, error)
-	// SelectQueues returns the first queues by name that wanted accepts, at most limit of them, without message counts.
-	SelectQueues(ctx context.Context, project tenancy.ProjectID, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error)
+	// SelectQueues returns the first queues by name that wanted accepts, at most limit of them.
+	SelectQueues(ctx context.Context, project tenancy.ProjectID, detail domain.Detail, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error)
 	Queue(context.Context, domain.QueueRef) (domain.Queue, error)
 	// QueueNamed finds a queue by its name. Unless uncached is set, the result may come from a stale cache.
 	QueueNamed(ctx context.Context, project tenancy.ProjectID, name string, uncached bool) (domain.QueueRef, error)

@@ -126,7 +126,7 @@ func (a *Adapter) listQueues(c *middleware.Call) error {
 	}
 	list := api.QueueList{Total: count(len(queues)), Queues: convert(queues, func(q domain.Queue) api.Queue { return a.newQueueItem(c, q, dead) })}
 	if links && c.Query.Values.Get("name") != "" {
-		if queues, err = a.linkedQueues(c, queues...); err != nil {
+		if queues, err = a.allSettings(c); err != nil {
 			return err
 		}
 	}
@@ -136,7 +136,7 @@ func (a *Adapter) listQueues(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-// visibleQueues returns the queues that the caller may observe. The parameter "name" selects those with this ID or, after
+// visibleQueues returns the queues with a prefix that the caller may observe. The parameter "name" selects those with this ID or, after
 // prefix, this name, at a cost that does not depend on the others.
 func (a *Adapter) visibleQueues(c *middleware.Call, prefix string) (queues []domain.Queue, err error) {
 	name := c.Query.Values.Get("name")
@@ -150,29 +150,31 @@ func (a *Adapter) visibleQueues(c *middleware.Call, prefix string) (queues []dom
 			return nil, nil
 		}
 	} else if name != "" { // which a name can also look like
-		queues, err = a.Broker.SelectQueues(c.Context(), c.Project.ID, 2, func(id domain.QueueID, n string) bool { return string(id) == name || n == prefix+name })
-		for i := 0; i < len(queues) && err == nil; i++ {
-			queues[i], err = a.Broker.Queue(c.Context(), queues[i].Ref)
-		}
+		queues, err = a.Broker.SelectQueues(c.Context(), c.Project.ID, domain.WithCounts, 2, func(id domain.QueueID, n string) bool {
+			return string(id) == name || n == prefix+name
+		})
 	}
-	if name == "" || err != nil { // only the listing has an unreadable queue
+	visible := func(id domain.QueueID, n string) bool {
+		return (name == "" && strings.HasPrefix(n, prefix) || name != "" && (n == prefix+name || string(id) == name)) && c.MayObserve(id)
+	}
+	switch {
+	case name == "" && (prefix != "" || c.QueueScoped): // count the messages of no other queue
+		queues, err = a.Broker.SelectQueues(c.Context(), c.Project.ID, domain.WithCounts, service.Unlimited, visible)
+		slices.SortFunc(queues, domain.NewestFirst)
+	case name == "" || err != nil: // only the listing has an unreadable queue
 		queues, err = a.Broker.Queues(c.Context(), c.Project.ID)
 	}
-	return slices.DeleteFunc(slices.Clone(queues), func(q domain.Queue) bool {
-		return name != "" && q.Name != prefix+name && string(q.Ref.Queue) != name || !c.MayObserve(q.Ref.Queue)
-	}), err
+	return slices.DeleteFunc(slices.Clone(queues), func(q domain.Queue) bool { return !visible(q.Ref.Queue, q.Name) }), err
 }
 
-// linkedQueues returns some queues with their possible dead-letter queues and sources. It finds them in cached settings.
-func (a *Adapter) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]domain.Queue, error) {
-	links := func(from, to domain.Queue) bool {
-		return from.DeadQueueID() == to.Ref.Queue || from.DeadQueueName() == to.Name
-	}
-	return a.Broker.SelectQueues(c.Context(), c.Project.ID, service.Unlimited, func(id domain.QueueID, _ string) bool {
-		other, _, err := a.Broker.SQSQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: id})
-		return err != nil || slices.ContainsFunc(some, func(q domain.Queue) bool { return q.Ref == other.Ref || links(q, other) || links(other, q) })
-	})
+// allSettings returns all queues and topics without counts, newest first, also those that the caller may not observe.
+func (a *Adapter) allSettings(c *middleware.Call) ([]domain.Queue, error) {
+	queues, err := a.Broker.SelectQueues(c.Context(), c.Project.ID, domain.WithSettings, service.Unlimited, anyQueue)
+	slices.SortFunc(queues, domain.NewestFirst)
+	return queues, err
 }
+
+func anyQueue(domain.QueueID, string) bool { return true }
 
 func (a *Adapter) showQueue(c *middleware.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
@@ -186,13 +188,10 @@ func (a *Adapter) showQueue(c *middleware.Call) error {
 	}
 	items := []api.Queue{a.newQueueItem(c, q, dead)}
 	var queues []domain.Queue
-	if sources {
-		queues, err = a.Broker.Queues(c.Context(), c.Project.ID)
-	} else if links {
-		queues, err = a.linkedQueues(c, q)
-	}
-	if err != nil {
-		return err
+	if sources || links {
+		if queues, err = a.allSettings(c); err != nil {
+			return err
+		}
 	}
 	if links {
 		a.addSQSLinks(c, items, queues)

@@ -7,6 +7,7 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/middleware"
+	"dms/facade/service"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -46,7 +47,7 @@ func (a *Adapter) showQuotas(c *middleware.Call) error {
 }
 
 func (a *Adapter) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (api.ProjectUsage, error) {
-	queues, err := a.Broker.Queues(ctx, id)
+	queues, err := a.Broker.SelectQueues(ctx, id, domain.NamesOnly, service.Unlimited, anyQueue)
 	topics := domain.CountTopics(queues)
 	used := api.ProjectUsage{Queues: len(queues) - topics, Topics: topics}
 	if err != nil || !withStorage {

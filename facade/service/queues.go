@@ -60,8 +60,8 @@ func (s *Service) resolve(c *middleware.Call, name string, uncached bool) (domai
 }
 
 // Queues returns the queues whose names wanted accepts and that the caller may see, without topics: the first by name, up to limit.
-func (s *Service) Queues(c *middleware.Call, limit int, wanted func(name string) bool) ([]domain.Queue, error) {
-	return s.Broker.SelectQueues(c.Context(), c.Project.ID, limit, func(id domain.QueueID, name string) bool {
+func (s *Service) Queues(c *middleware.Call, detail domain.Detail, limit int, wanted func(name string) bool) ([]domain.Queue, error) {
+	return s.Broker.SelectQueues(c.Context(), c.Project.ID, detail, limit, func(id domain.QueueID, name string) bool {
 		return !isTopicName(name) && wanted(name) && c.MayObserve(id)
 	})
 }

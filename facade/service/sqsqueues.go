@@ -204,7 +204,7 @@ func (s *Service) StartMove(c *middleware.Call, to domain.QueueRef, name string,
 	if err := s.EnforceMove(c, c.Queue.Queue); err != nil {
 		return domain.Job{}, err
 	}
-	queues, err := s.Broker.SelectQueues(c.Context(), c.Project.ID, Unlimited, func(_ domain.QueueID, name string) bool { return !isTopicName(name) })
+	queues, err := s.Broker.SelectQueues(c.Context(), c.Project.ID, domain.WithSettings, Unlimited, func(_ domain.QueueID, name string) bool { return !isTopicName(name) })
 	if err != nil {
 		return domain.Job{}, err
 	}

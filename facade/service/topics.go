@@ -114,9 +114,9 @@ func (s *Service) matchTopic(c *middleware.Call, name string, attributes map[str
 	return nil
 }
 
-// Topics returns the topics that the caller may see, sorted by name: at most limit of them, from the name first onwards.
+// Topics returns the topics that the caller may see, without settings and sorted by name: at most limit of them, from the name first onwards.
 func (s *Service) Topics(c *middleware.Call, first string, limit int) ([]domain.Queue, error) {
-	return s.Broker.SelectQueues(c.Context(), c.Project.ID, limit, func(id domain.QueueID, name string) bool {
+	return s.Broker.SelectQueues(c.Context(), c.Project.ID, domain.NamesOnly, limit, func(id domain.QueueID, name string) bool {
 		return isTopicName(name) && name >= domain.TopicPrefix+first && c.MayObserve(id)
 	})
 }

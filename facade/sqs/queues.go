@@ -59,11 +59,11 @@ func (a adapter) queuePage(c *middleware.Call, in ListInput, prefix string, dead
 	if err != nil {
 		return nil, "", awserr.Errorf(awserr.InvalidParameterValue, "Invalid or expired next token.")
 	}
-	limit := maximum + 1
+	detail, limit := domain.NamesOnly, maximum+1
 	if dead != nil { // only a queue's current record names its dead-letter queue
-		limit = service.Unlimited
+		detail, limit = domain.WithSettings, service.Unlimited
 	}
-	queues, err := a.svc.Queues(c, limit, func(name string) bool { return strings.HasPrefix(name, prefix) && name > string(after) })
+	queues, err := a.svc.Queues(c, detail, limit, func(name string) bool { return strings.HasPrefix(name, prefix) && name > string(after) })
 	if err != nil {
 		return nil, "", err
 	}

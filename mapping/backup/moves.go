@@ -107,7 +107,7 @@ func (c *Run) allStreams(ctx context.Context) ([]string, error) {
 // returnStreams is allStreams for a job that may redrive messages to any group. A restored group reads them only if its copied record
 // says that it has some.
 func (c *Run) returnStreams(ctx context.Context) ([]string, error) {
-	all, err := c.store.Catalog.List(ctx)
+	all, err := c.store.Catalog.ListUncached(ctx)
 	if err != nil {
 		return nil, err
 	}

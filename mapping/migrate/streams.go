@@ -66,7 +66,7 @@ func updateStream(ctx context.Context, p *store.Project, name string) error {
 
 // retainDeadLetters keeps the dead letters that releases up to 0.7.0 have stored for as long as their queues require.
 func retainDeadLetters(ctx context.Context, p *store.Project) error {
-	all, err := p.Catalog.List(ctx)
+	all, err := p.Catalog.ListUncached(ctx)
 	for _, q := range all {
 		if q.Record != nil {
 			q.Record.Attributes.Apply(&q.Queue)

@@ -20,6 +20,8 @@ const (
 	tagCountCost = 400
 	// A record of up to smallRecord bytes stays cached under memory pressure, because the saving would not justify another read.
 	smallRecord = 4 << 10
+	// recordCostFactor is the heap size of a decoded record, relative to its encoding.
+	recordCostFactor = 2
 )
 
 // cacheCharge is the cache memory that is currently counted against a project's memory budget.
@@ -28,7 +30,7 @@ type cacheCharge struct {
 	bytes int64
 }
 
-func recordCost(r *schema.Record) int { return 2 * len(jsclient.JSON(r)) }
+func recordCost(r *schema.Record) int { return recordCostFactor * len(jsclient.JSON(r)) }
 
 // TrimCaches charges the project's caches to its memory budget, and evicts entries if that is exceeded.
 func (s *Project) TrimCaches() {
@@ -41,13 +43,16 @@ func (s *Project) TrimCaches() {
 	s.queuesMu.Lock()
 	queues := slices.Collect(maps.Values(s.queues))
 	s.queuesMu.Unlock()
-	bytes := s.Records.announcements.size()
+	listed := s.Catalog.cache.size()
+	bytes := s.Records.announcements.size() + listed
 	for _, q := range queues {
 		bytes += q.cacheSize()
 	}
 	s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, int64(bytes))
 	if s.Memory.Free(tenancy.MemoryCaches) < 0 {
 		s.Records.announcements.dropValues()
+		s.Catalog.cache.drop()
+		s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, int64(bytes-listed))
 	}
 	for _, q := range queues {
 		if s.Memory.Free(tenancy.MemoryCaches) >= 0 {

@@ -211,13 +211,23 @@ func (s *Streams) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 
 // RemoveStreams deletes a queue's streams up to the given number; see schema.NumberedStream.
 func (s *Streams) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
+	return s.eachStream(ctx, id, number, func(name string) error { return s.DeleteStream(ctx, name) })
+}
+
+// endStreamsUpTo is RemoveStreams for a queue's deletion. It uses EndStream, because listings take a stream as proof of its queue.
+func (s *Streams) endStreamsUpTo(ctx context.Context, id domain.QueueID, number uint32) error {
+	return s.eachStream(ctx, id, number, func(name string) error { return s.EndStream(ctx, id, name) })
+}
+
+// eachStream calls f with the names of a queue's streams up to the given number, until it fails.
+func (s *Streams) eachStream(ctx context.Context, id domain.QueueID, number uint32, f func(name string) error) error {
 	names, err := s.project.Account.Names(ctx, schema.QueueSubjects(id))
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
 		if _, n, ok := schema.ParseNumberedStream(name); ok && n <= number {
-			if err := s.DeleteStream(ctx, name); err != nil {
+			if err := f(name); err != nil {
 				return err
 			}
 		}
@@ -232,7 +242,7 @@ func (s *Streams) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 		r, revision, err := s.project.Records.Of(ctx, id)
 		if Unreadable(err) { // no node can decode the record, so none can resume the queue
 			defer endCoordinator()
-			return s.RemoveStreams(ctx, id, math.MaxUint32)
+			return s.endStreamsUpTo(ctx, id, math.MaxUint32)
 		}
 		if err != nil {
 			return err
@@ -257,7 +267,7 @@ func (s *Streams) EndHibernated(ctx context.Context, id domain.QueueID, check fu
 	if err != nil || !r.Stream.Hibernated() {
 		return cmp.Or(err, ErrConflict)
 	}
-	if err := cmp.Or(s.RemoveStreams(ctx, id, r.Stream.Number), check()); err != nil {
+	if err := cmp.Or(s.endStreamsUpTo(ctx, id, r.Stream.Number), check()); err != nil {
 		return err
 	}
 	defer s.project.Drop(id)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"dms/mapping/domain"
@@ -60,13 +61,13 @@ func (c *Catalog) CountQueues(ctx context.Context) (int, error) {
 		return 0, ToError(err)
 	}
 	var unclaimed []domain.QueueID
-	for id, entry := range all {
+	for id, entry := range all.queues {
 		if !entry.hibernated {
 			unclaimed = append(unclaimed, id)
 		}
 	}
 	c.unclaimed.Store(&unclaimed)
-	return len(all), nil
+	return len(all.queues), nil
 }
 
 // maxNameReads limits how many uncached queues one call of streamMayHave loads to learn their names.
@@ -102,8 +103,50 @@ func (c *Catalog) streamMayHave(name string) bool {
 	return len(unknown) > 0
 }
 
+// maxCachedIDs limits the names whose queues a node caches for a project.
+const maxCachedIDs = 32 << 10
+
+// CachedID returns the queue that FindByName has last found under the name. It may have been deleted since.
+func (c *Catalog) CachedID(name string) (domain.QueueID, bool) { return c.ids.Peek(name) }
+
 // FindByName returns the ID of the named queue, or QueueNotFound. It does not resume a hibernating queue.
+// A queue keeps its name until it is deleted, so a cached ID needs only the proof that its queue exists.
 func (c *Catalog) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
+	if id, ok := c.ids.Get(name); ok {
+		if err := c.confirmExists(ctx, id); err == nil {
+			return id, nil
+		} else if isOutage(err) {
+			return "", err
+		}
+		c.ids.Remove(name)
+	}
+	id, err := c.searchByName(ctx, name)
+	if err == nil {
+		c.ids.Add(name, id)
+	}
+	return id, err
+}
+
+// confirmExists returns QueueNotFound for a deleted queue. It asks the stream's leader for a message that cannot exist, because the
+// server visits all streams of the project for a stream's info.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, streamAlternates.
+func (c *Catalog) confirmExists(ctx context.Context, id domain.QueueID) error {
+	_, err := c.project.Account.Get(ctx, schema.StreamName(id), math.MaxInt64)
+	if jsclient.Code(err) == jsclient.CodeNoMessage {
+		return nil
+	}
+	if !jsclient.NoStream(err) {
+		return ToError(err)
+	}
+	if r, _, err := c.project.Records.Of(ctx, id); err == nil && r.Stream.Hibernated() {
+		return nil
+	}
+	_, err = c.project.Streams.PresentInfo(ctx, id)
+	return ToError(err)
+}
+
+// searchByName makes the JetStream meta leader compare the subjects of all streams of the project.
+func (c *Catalog) searchByName(ctx context.Context, name string) (domain.QueueID, error) {
 	found, err := c.project.Account.Names(ctx, schema.NameSubject(name))
 	if err != nil {
 		return "", ToError(err)

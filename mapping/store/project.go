@@ -16,6 +16,7 @@ import (
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
@@ -75,9 +76,10 @@ type Streams struct {
 type Catalog struct {
 	project *Project
 
-	unclaimed   atomic.Pointer[[]domain.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
-	listedNames atomic.Pointer[map[domain.QueueID]string] // the queues' names as of the last Select; never modified
-	readsNames  atomic.Bool                               // true while a background read of queue names is running
+	unclaimed  atomic.Pointer[[]domain.QueueID] // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
+	readsNames atomic.Bool                      // true while a background read of queue names is running
+	cache      listCache
+	ids        *lru.Cache[string, domain.QueueID] // by name
 }
 
 // Tags counts a queue's messages by their tags, and limits its tag combinations.
@@ -95,7 +97,8 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 	s.longDeadStore = &lazyStream{create: s.lengthenDeadStore}
 	s.Base, s.Stop = context.WithCancelCause(base)
 	s.Streams = &Streams{project: s, createSlots: semaphore.NewWeighted(projectCreateSlots)}
-	s.Catalog, s.Tags, s.Publisher = &Catalog{project: s}, &Tags{s}, &Publisher{s}
+	ids, _ := lru.New[string, domain.QueueID](maxCachedIDs) // the size is valid
+	s.Catalog, s.Tags, s.Publisher = &Catalog{project: s, ids: ids}, &Tags{s}, &Publisher{s}
 	s.watch = newRecordWatch(s)
 	return s
 }

@@ -163,6 +163,7 @@ func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 // RecordChanged caches the announcement of a queue's record, and invalidates the decoded record.
 func (s *Project) RecordChanged(id domain.QueueID, value []byte, revision uint64) {
 	s.Records.announcements.add(id, value, revision)
+	s.Catalog.cache.recordChanged(id, revision)
 	s.Invalidate(id)
 }
 

@@ -11,7 +11,6 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/base/panics"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
 
@@ -188,22 +187,6 @@ func (c *records) latest(ctx context.Context, id domain.QueueID) (*schema.Record
 // maxConcurrentReads limits a project's record reads on a node. With thousands of new consumers, more would time out, and be retried.
 const maxConcurrentReads = 64
 
-// OfEach reads the records of many queues concurrently, in the order of ids. An unreadable record is nil.
-func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*schema.Record, error) {
-	all := make([]*schema.Record, len(ids))
-	readers, ctx := panics.WithContext(ctx)
-	readers.SetLimit(maxConcurrentReads)
-	for i, id := range ids {
-		readers.Go(func() (err error) {
-			if all[i], _, err = c.Of(ctx, id); Unreadable(err) {
-				return nil
-			}
-			return err
-		})
-	}
-	return all, readers.Wait()
-}
-
 // announced returns a queue's recently announced record, unless that is unreadable.
 func (c *records) announced(id domain.QueueID) (r *schema.Record, revision uint64, ok bool) {
 	last, ok := c.announcements.get(id)
@@ -221,17 +204,27 @@ func (c *records) recent(ctx context.Context, id domain.QueueID) (*schema.Record
 
 // Of reads a queue's record and its revision. If there is none, it returns an empty one and 0.
 func (c *records) Of(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
+	r, err := c.read(ctx, id)
+	return r.Record, r.revision, err
+}
+
+// storedRecord is a queue's record with its revision and the size of its encoding.
+type storedRecord struct {
+	*schema.Record
+	revision uint64
+	size     int
+}
+
+func (c *records) read(ctx context.Context, id domain.QueueID) (storedRecord, error) {
 	value, revision, err := c.Get(ctx, schema.RecordKey(id))
-	if err != nil {
-		return nil, 0, err
-	}
 	r := &schema.Record{}
-	if revision > 0 {
-		if err := c.s.Read("queue "+string(id), value, r); err != nil {
-			return nil, 0, err
-		}
+	if err == nil && revision > 0 {
+		err = c.s.Read("queue "+string(id), value, r)
 	}
-	return r, revision, nil
+	if err != nil {
+		return storedRecord{}, err
+	}
+	return storedRecord{r, revision, len(value)}, nil
 }
 
 // lockTTL is the time after which a cluster-wide lock expires, so that a node that crashes cannot hold it forever.

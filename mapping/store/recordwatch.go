@@ -48,7 +48,10 @@ func newRecordWatch(s *Project) *recordWatch {
 }
 
 // RecordNotified takes the sequence of every notification from the stream of records, after the notification has been applied.
-func (s *Project) RecordNotified(sequence uint64) { s.watch.observe(sequence) }
+func (s *Project) RecordNotified(sequence uint64) {
+	s.watch.observe(sequence)
+	s.Catalog.cache.observe(sequence)
+}
 
 func (w *recordWatch) observe(sequence uint64) {
 	w.mu.Lock()
