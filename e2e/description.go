@@ -33,12 +33,9 @@ type validError struct {
 
 // ReadDescription reads and checks the document.
 func ReadDescription(ctx context.Context, document []byte) (*Description, error) {
-	doc, err := openapi3.NewLoader().LoadFromData(document)
+	doc, err := openapitest.Load(ctx, document)
 	if err != nil {
-		return nil, fmt.Errorf("read the description: %w", err)
-	}
-	if err := doc.Validate(ctx); err != nil {
-		return nil, fmt.Errorf("the description is not valid: %w", err)
+		return nil, err
 	}
 	return &Description{doc: doc}, nil
 }

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"dms/facade/middleware"
-	"dms/facade/rest"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -24,7 +23,7 @@ func serveOpenAPI(c *middleware.Call) error {
 	return nil
 }
 
-// operationNames returns each operationId in openapi.yaml, by method and pattern without the version prefix, for the audit trail.
+// operationNames returns each operationId in openapi.yaml, by method and pattern, for the audit trail.
 var operationNames = sync.OnceValues(func() (map[string]string, error) {
 	var doc struct {
 		Paths map[string]map[string]yaml.Node
@@ -37,16 +36,21 @@ var operationNames = sync.OnceValues(func() (map[string]string, error) {
 	all := make(map[string]string)
 	for path, item := range doc.Paths {
 		for method, node := range item {
-			if method == "parameters" || method == "servers" {
+			if method == "parameters" {
 				continue
 			}
 			var op struct {
-				ID string `yaml:"operationId"`
+				ID        string   `yaml:"operationId"`
+				AlsoUnder []string `yaml:"x-also-under"`
 			}
 			if err := node.Decode(&op); err != nil {
 				return nil, fmt.Errorf("read the description of %s: %w", path, err)
 			}
-			all[strings.ToUpper(method)+" "+names.Replace(path)] = op.ID
+			route := strings.ToUpper(method) + " " + names.Replace(path)
+			all[route] = op.ID
+			for _, prefix := range op.AlsoUnder {
+				all[strings.Replace(route, "/v2", prefix, 1)] = op.ID
+			}
 		}
 	}
 	return all, nil
@@ -58,12 +62,7 @@ func operationName(rt middleware.Route) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	name := names[rt.Method+" "+rt.Pattern] // a route with one version only
-	for _, version := range rest.Versions() {
-		if suffix, ok := strings.CutPrefix(rt.Pattern, version+"/{project}"); ok && name == "" {
-			name = names[rt.Method+" /{project}"+suffix]
-		}
-	}
+	name := names[rt.Method+" "+rt.Pattern]
 	if name == "" {
 		return "", fmt.Errorf("route %s %s is missing from openapi.yaml", rt.Method, rt.Pattern)
 	}

@@ -4,7 +4,7 @@ info:
   version: "2.0"
   summary: A self-hosted, multi-tenant message queue with the DMS REST API.
   description: |
-    The same operations are available under `/v1`, `/v1.0` and `/v2`.
+    An operation with `x-also-under` is also available with those prefixes in place of `/v2`.
 
     Project operations return errors as an object of five strings. `error_code` and `code` hold the same
     code, in the formats of newer and older clients. Every response has an `X-Request-Id` header. `HEAD`
@@ -23,9 +23,7 @@ info:
     name: Apache 2.0
     identifier: Apache-2.0
 servers:
-  - url: /v2
-  - url: /v1.0
-  - url: /v1
+  - url: /
 security:
   - token: []
   - bearer: []
@@ -60,11 +58,12 @@ tags:
     description: Dead-letter redrive jobs.
   - name: events
 paths:
-  /{project_id}/queues:
+  /v2/{project_id}/queues:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
       operationId: createQueue
+      x-also-under: [/v1.0, /v1]
       tags: [queues]
       summary: Create a queue
       description: |
@@ -103,6 +102,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     get:
       operationId: listQueues
+      x-also-under: [/v1.0, /v1]
       tags: [queues]
       summary: List the queues of the project, newest first
       parameters:
@@ -136,12 +136,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}:
+  /v2/{project_id}/queues/{queue_id}:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     get:
       operationId: showQueue
+      x-also-under: [/v1.0, /v1]
       tags: [queues]
       summary: Show a queue
       parameters:
@@ -179,6 +180,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     delete:
       operationId: deleteQueue
+      x-also-under: [/v1.0, /v1]
       tags: [queues]
       summary: Delete a queue with its messages and groups
       responses:
@@ -200,12 +202,52 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups:
+    patch:
+      operationId: updateQueue
+      tags: [queues]
+      summary: Update a queue
+      description: |
+        Omitted fields are unchanged. Dead-lettering can be enabled or disabled; earlier failures are
+        not counted. Shortening the retention period deletes older messages immediately.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/QueueChange'
+      responses:
+        "200":
+          description: The updated queue.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Queue'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/groups:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     post:
       operationId: createGroups
+      x-also-under: [/v1.0, /v1]
       tags: [groups]
       summary: Create consumer groups atomically
       description: |
@@ -244,6 +286,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     get:
       operationId: listGroups
+      x-also-under: [/v1.0, /v1]
       tags: [groups]
       summary: List the consumer groups of a queue
       parameters:
@@ -278,12 +321,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/resourcePathGroups:
+  /v2/{project_id}/queues/{queue_id}/resourcePathGroups:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     get:
       operationId: listGroupsAlias
+      x-also-under: [/v1.0, /v1]
       tags: [groups]
       summary: List consumer groups (alias for a client that uses a wrong URL)
       parameters:
@@ -318,13 +362,14 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups/{group_id}:
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
       - $ref: '#/components/parameters/GroupID'
     delete:
       operationId: deleteGroup
+      x-also-under: [/v1.0, /v1]
       tags: [groups]
       summary: Delete a consumer group with its dead letters
       responses:
@@ -346,12 +391,55 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/messages:
+    patch:
+      operationId: updateGroup
+      tags: [groups]
+      summary: Change a consumer group's filter, target or delivery policy
+      description: |
+        A change of the filter or target waits up to five seconds for the target to catch up. It then applies to all undelivered
+        messages of a group with a target queue. In any other group a new filter applies to the unread messages.
+        A group cannot gain or lose its target, or change between a queue and a URL. Of an SNS subscription, only `delivery` can be changed.
+        Requires `manage` and `consume` on the queue, and `manage` on the target queue. `manage` on the queue is
+        enough to change `delivery` of a group without a target, and to pause any group with `delivery.paused`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/GroupChange'
+      responses:
+        "200":
+          description: The group.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/UpdatedGroup'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/messages:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     post:
       operationId: sendMessages
+      x-also-under: [/v1.0, /v1]
       tags: [messages]
       security: [{token: []}, {bearer: []}, {signature: []}, {session: []}, {basic: []}]
       summary: Send 1 to 10 messages
@@ -395,13 +483,116 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups/{group_id}/messages:
+    get:
+      operationId: peekMessages
+      tags: [messages]
+      summary: Browse messages without consuming them
+      description: |
+        Browsing does not affect counters, ordering or delivery. Each request scans a limited number of
+        messages, so continue while the response has `next`, even if the page is empty.
+        `backlog` and `in_flight` begin with the messages redriven to the group, under their original
+        sequence numbers, and `queue` with the redriven messages whose originals it no longer has. `dead_letters` are those that the groups store, followed by theirs in each dead-letter
+        queue that the caller may inspect. Without `group_id`, those of a dead-letter queue include the messages
+        of its own backlog that have failed elsewhere. So do those of its SQS or first group, unless that has a dead-letter queue.
+      parameters:
+        - name: include_last_sequence
+          in: query
+          description: Adds `last_sequence` to the response.
+          schema: {type: boolean, default: false}
+        - name: source
+          in: query
+          description: The set of messages to browse.
+          schema: {type: string, enum: [queue, backlog, in_flight, dead_letters, delayed], default: queue}
+        - name: group_id
+          in: query
+          description: The consumer group. Required for `backlog` and `in_flight`; optional for `dead_letters`.
+          schema: {type: string}
+        - name: order
+          in: query
+          description: Sort order.
+          schema: {type: string, enum: [oldest, newest], default: oldest}
+        - name: from_sequence
+          in: query
+          description: The sequence number to start at.
+          schema: {type: integer, format: int64, minimum: 1}
+        - name: from_time
+          in: query
+          description: The time to start at (RFC 3339). With `order=newest`, the list continues with earlier messages.
+          schema: {type: string, format: date-time}
+        - name: limit
+          in: query
+          description: Maximum number of messages to return.
+          schema: {type: integer, minimum: 1, maximum: 200, default: 100}
+        - name: cursor
+          in: query
+          description: The `next` value of the previous page. Repeat the other parameters.
+          schema: {type: string}
+        - name: tag
+          in: query
+          description: A required message tag. Up to 3, repeated or comma-separated.
+          schema: {type: array, items: {type: string}}
+        - name: label
+          in: query
+          description: Alias of `tag`.
+          schema: {type: array, items: {type: string}}
+        - name: group_key
+          in: query
+          description: A required group key (SQS message group ID).
+          schema: {type: string}
+        - name: cause
+          in: query
+          description: A required dead-letter cause.
+          schema: {type: string}
+        - name: attribute
+          in: query
+          description: A required attribute, as name=value. Up to 10.
+          schema: {type: array, items: {type: string}}
+        - name: text
+          in: query
+          description: Text that the body must contain, ignoring case and JSON escaping.
+          schema: {type: string, maxLength: 1024}
+        - name: numbering
+          in: query
+          description: What `from_sequence` and the filter's `sequence` mean.
+          schema: {$ref: '#/components/schemas/Numbering'}
+        - name: filter
+          in: query
+          description: A CEL expression over sequence, id, sent, labels, size, body, attributes, group_key, reason and cause.
+          schema: {type: string, maxLength: 1024}
+      responses:
+        "200":
+          description: A page of messages.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MessagePage'
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "415":
+          $ref: '#/components/responses/BadEncoding'
+        "429":
+          $ref: '#/components/responses/TooManyRequests'
+        "500":
+          $ref: '#/components/responses/Failed'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/messages:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
       - $ref: '#/components/parameters/GroupID'
     get:
       operationId: consumeMessages
+      x-also-under: [/v1.0, /v1]
       tags: [messages]
       summary: Consume messages
       description: |
@@ -442,13 +633,14 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups/{group_id}/ack:
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/ack:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
       - $ref: '#/components/parameters/GroupID'
     post:
       operationId: ackMessages
+      x-also-under: [/v1.0, /v1]
       tags: [messages]
       summary: Acknowledge messages
       requestBody:
@@ -483,13 +675,14 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups/{group_id}/deadletters:
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/deadletters:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
       - $ref: '#/components/parameters/GroupID'
     get:
       operationId: consumeDeadLetters
+      x-also-under: [/v1.0, /v1]
       tags: [dead letters]
       summary: Consume the dead letters of a group
       parameters:
@@ -524,13 +717,14 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queues/{queue_id}/groups/{group_id}/deadletters/ack:
+  /v2/{project_id}/queues/{queue_id}/groups/{group_id}/deadletters/ack:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
       - $ref: '#/components/parameters/GroupID'
     post:
       operationId: ackDeadLetters
+      x-also-under: [/v1.0, /v1]
       tags: [dead letters]
       summary: Acknowledge dead letters
       description: |
@@ -569,11 +763,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/quotas/dms:
+  /v2/{project_id}/quotas/dms:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: showQuotasDMS
+      x-also-under: [/v1.0, /v1]
       tags: [quotas]
       summary: Show the quotas of the project
       parameters:
@@ -605,11 +800,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/quotas:
+  /v2/{project_id}/quotas:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: showQuotas
+      x-also-under: [/v1.0, /v1]
       tags: [quotas]
       summary: Show the quotas of the project
       parameters:
@@ -641,12 +837,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/{queue_id}/tags/action:
+  /v2/{project_id}/queue/{queue_id}/tags/action:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     post:
       operationId: changeTags
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: Add or remove tags of a queue
       description: |
@@ -676,12 +873,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/{queue_id}/tags:
+  /v2/{project_id}/queue/{queue_id}/tags:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     get:
       operationId: queueTags
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: List the tags of a queue
       responses:
@@ -712,6 +910,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     post:
       operationId: addTag
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: Add a tag to a queue
       requestBody:
@@ -739,12 +938,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/{queue_id}/tags/{key}:
+  /v2/{project_id}/queue/{queue_id}/tags/{key}:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     delete:
       operationId: deleteTag
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: Remove a tag from a queue
       parameters:
@@ -772,12 +972,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/{queue_id}/tags/:
+  /v2/{project_id}/queue/{queue_id}/tags/:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
     delete:
       operationId: deleteTagWithoutKey
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: Reject a tag deletion that has no key
       responses:
@@ -797,11 +998,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/tags:
+  /v2/{project_id}/queue/tags:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: projectTags
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: List the tags of all queues of the project
       responses:
@@ -830,11 +1032,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/queue/resource_instances/action:
+  /v2/{project_id}/queue/resource_instances/action:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
       operationId: findQueues
+      x-also-under: [/v1.0, /v1]
       tags: [tags]
       summary: Search or count queues by their tags
       requestBody:
@@ -869,11 +1072,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/audit:
+  /v2/{project_id}/audit:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: listAudit
+      x-also-under: [/v1.0, /v1]
       tags: [audit]
       summary: List the audit records of the project
       description: |
@@ -914,11 +1118,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/audit/verify:
+  /v2/{project_id}/audit/verify:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: verifyAudit
+      x-also-under: [/v1.0, /v1]
       tags: [audit]
       summary: Verify the integrity of the project's audit trail
       responses:
@@ -947,11 +1152,12 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/access-keys:
+  /v2/{project_id}/access-keys:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
       operationId: listAccessKeys
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: List the access keys of the project
       responses:
@@ -982,6 +1188,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     post:
       operationId: createAccessKey
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: Create an access key
       description: |
@@ -1028,12 +1235,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/access-keys/{access_key_id}:
+  /v2/{project_id}/access-keys/{access_key_id}:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AccessKeyID'
     get:
       operationId: showAccessKey
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: Show an access key
       responses:
@@ -1064,6 +1272,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     patch:
       operationId: changeAccessKey
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: Update an access key
       description: |
@@ -1104,6 +1313,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
     delete:
       operationId: deleteAccessKey
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: Delete an access key
       description: |
@@ -1128,12 +1338,13 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /{project_id}/access-keys/{access_key_id}/rotate:
+  /v2/{project_id}/access-keys/{access_key_id}/rotate:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AccessKeyID'
     post:
       operationId: rotateAccessKey
+      x-also-under: [/v1.0, /v1]
       tags: [access keys]
       summary: Rotate the secret of an access key
       description: |
@@ -1182,8 +1393,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /:
-    servers:
-      - url: /
     get:
       operationId: listVersions
       tags: [identity]
@@ -1217,8 +1426,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3:
-    servers:
-      - url: /
     get:
       operationId: showVersion
       tags: [identity]
@@ -1243,8 +1450,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/:
-    servers:
-      - url: /
     get:
       operationId: showVersionAlias
       tags: [identity]
@@ -1269,8 +1474,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/auth/tokens:
-    servers:
-      - url: /
     post:
       operationId: createToken
       tags: [identity]
@@ -1388,8 +1591,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/auth/catalog:
-    servers:
-      - url: /
     get:
       operationId: showCatalog
       tags: [identity]
@@ -1421,8 +1622,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/auth/projects:
-    servers:
-      - url: /
     get:
       operationId: listAuthProjects
       tags: [identity]
@@ -1459,8 +1658,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/projects:
-    servers:
-      - url: /
     get:
       operationId: listOwnProjects
       tags: [identity]
@@ -1499,8 +1696,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/auth/domains:
-    servers:
-      - url: /
     get:
       operationId: listDomains
       tags: [identity]
@@ -1537,8 +1732,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/users:
-    servers:
-      - url: /
     get:
       operationId: listUsers
       tags: [identity]
@@ -1575,8 +1768,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3/OS-FEDERATION/identity_providers/{idp}/protocols/{protocol}/auth:
-    servers:
-      - url: /
     parameters:
       - name: idp
         in: path
@@ -1658,8 +1849,6 @@ paths:
         "503":
           $ref: '#/components/responses/KeystoneUnavailable'
   /v3.0/OS-AUTH/id-token/tokens:
-    servers:
-      - url: /
     post:
       operationId: exchangeToken
       tags: [tokens]
@@ -1705,8 +1894,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /admin/v1/projects:
-    servers:
-      - url: /
     get:
       operationId: listProjects
       tags: [operators]
@@ -1789,8 +1976,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/projects/{project_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -1890,8 +2075,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/projects/{project_id}/freeze:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
@@ -1919,8 +2102,6 @@ paths:
         "500": {$ref: '#/components/responses/Problem'}
         "503": {$ref: '#/components/responses/Problem'}
   /admin/v1/projects/{project_id}/unfreeze:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
@@ -1949,8 +2130,6 @@ paths:
         "500": {$ref: '#/components/responses/Problem'}
         "503": {$ref: '#/components/responses/Problem'}
   /admin/v1/projects/{project_id}/activate:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
@@ -1977,8 +2156,6 @@ paths:
         "500": {$ref: '#/components/responses/Problem'}
         "503": {$ref: '#/components/responses/Problem'}
   /admin/v1/cluster:
-    servers:
-      - url: /
     get:
       operationId: showCluster
       tags: [operators]
@@ -2014,8 +2191,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/cluster/members/{member}:
-    servers:
-      - url: /
     parameters:
       - name: member
         in: path
@@ -2054,8 +2229,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/cluster/members/{member}/retire:
-    servers:
-      - url: /
     parameters:
       - name: member
         in: path
@@ -2094,8 +2267,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/audit:
-    servers:
-      - url: /
     get:
       operationId: listServiceAudit
       tags: [operators]
@@ -2137,8 +2308,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /admin/v1/audit/verify:
-    servers:
-      - url: /
     get:
       operationId: verifyServiceAudit
       tags: [operators]
@@ -2170,8 +2339,6 @@ paths:
         "503":
           $ref: '#/components/responses/Problem'
   /openapi.yaml:
-    servers:
-      - url: /
     get:
       operationId: document
       tags: [description]
@@ -2195,8 +2362,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/metrics:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -2233,11 +2398,11 @@ paths:
         - name: from
           in: query
           description: Start time in Unix milliseconds. Defaults to one hour before `to`.
-          schema: {type: integer, minimum: 0}
+          schema: {type: integer, format: int64, minimum: 0}
         - name: to
           in: query
           description: End time in Unix milliseconds. Defaults to now.
-          schema: {type: integer, minimum: 0}
+          schema: {type: integer, format: int64, minimum: 0}
         - name: step
           in: query
           description: Seconds between points. A series has at most 2000 points.
@@ -2269,8 +2434,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/alarms:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -2360,8 +2523,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/alarms/{alarm_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AlarmID'
@@ -2457,8 +2618,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/alarms/{alarm_id}/mute:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AlarmID'
@@ -2499,8 +2658,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/alarms/{alarm_id}/test:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AlarmID'
@@ -2537,8 +2694,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/alarms/{alarm_id}/history:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/AlarmID'
@@ -2575,8 +2730,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/definitions:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -2673,8 +2826,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/delete:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
@@ -2715,162 +2866,7 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /v2/{project_id}/queues/{queue_id}:
-    servers:
-      - url: /
-    parameters:
-      - $ref: '#/components/parameters/ProjectID'
-      - $ref: '#/components/parameters/QueueID'
-    patch:
-      operationId: updateQueue
-      tags: [queues]
-      summary: Update a queue
-      description: |
-        Omitted fields are unchanged. Dead-lettering can be enabled or disabled; earlier failures are
-        not counted. Shortening the retention period deletes older messages immediately.
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/QueueChange'
-      responses:
-        "200":
-          description: The updated queue.
-          headers:
-            X-Request-Id:
-              $ref: '#/components/headers/RequestID'
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/Queue'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "415":
-          $ref: '#/components/responses/BadEncoding'
-        "429":
-          $ref: '#/components/responses/TooManyRequests'
-        "500":
-          $ref: '#/components/responses/Failed'
-        "503":
-          $ref: '#/components/responses/Unavailable'
-  /v2/{project_id}/queues/{queue_id}/messages:
-    servers:
-      - url: /
-    parameters:
-      - $ref: '#/components/parameters/ProjectID'
-      - $ref: '#/components/parameters/QueueID'
-    get:
-      operationId: peekMessages
-      tags: [messages]
-      summary: Browse messages without consuming them
-      description: |
-        Browsing does not affect counters, ordering or delivery. Each request scans a limited number of
-        messages, so continue while the response has `next`, even if the page is empty.
-        `backlog` and `in_flight` begin with the messages redriven to the group, under their original
-        sequence numbers, and `queue` with the redriven messages whose originals it no longer has. `dead_letters` are those that the groups store, followed by theirs in each dead-letter
-        queue that the caller may inspect. Without `group_id`, those of a dead-letter queue include the messages
-        of its own backlog that have failed elsewhere. So do those of its SQS or first group, unless that has a dead-letter queue.
-      parameters:
-        - name: include_last_sequence
-          in: query
-          description: Adds `last_sequence` to the response.
-          schema: {type: boolean, default: false}
-        - name: source
-          in: query
-          description: The set of messages to browse.
-          schema: {type: string, enum: [queue, backlog, in_flight, dead_letters, delayed], default: queue}
-        - name: group_id
-          in: query
-          description: The consumer group. Required for `backlog` and `in_flight`; optional for `dead_letters`.
-          schema: {type: string}
-        - name: order
-          in: query
-          description: Sort order.
-          schema: {type: string, enum: [oldest, newest], default: oldest}
-        - name: from_sequence
-          in: query
-          description: The sequence number to start at.
-          schema: {type: integer, minimum: 1}
-        - name: from_time
-          in: query
-          description: The time to start at (RFC 3339). With `order=newest`, the list continues with earlier messages.
-          schema: {type: string, format: date-time}
-        - name: limit
-          in: query
-          description: Maximum number of messages to return.
-          schema: {type: integer, minimum: 1, maximum: 200, default: 100}
-        - name: cursor
-          in: query
-          description: The `next` value of the previous page. Repeat the other parameters.
-          schema: {type: string}
-        - name: tag
-          in: query
-          description: A required message tag. Up to 3, repeated or comma-separated.
-          schema: {type: array, items: {type: string}}
-        - name: label
-          in: query
-          description: Alias of `tag`.
-          schema: {type: array, items: {type: string}}
-        - name: group_key
-          in: query
-          description: A required group key (SQS message group ID).
-          schema: {type: string}
-        - name: cause
-          in: query
-          description: A required dead-letter cause.
-          schema: {type: string}
-        - name: attribute
-          in: query
-          description: A required attribute, as name=value. Up to 10.
-          schema: {type: array, items: {type: string}}
-        - name: text
-          in: query
-          description: Text that the body must contain, ignoring case and JSON escaping.
-          schema: {type: string, maxLength: 1024}
-        - name: numbering
-          in: query
-          description: What `from_sequence` and the filter's `sequence` mean.
-          schema: {$ref: '#/components/schemas/Numbering'}
-        - name: filter
-          in: query
-          description: A CEL expression over sequence, id, sent, labels, size, body, attributes, group_key, reason and cause.
-          schema: {type: string, maxLength: 1024}
-      responses:
-        "200":
-          description: A page of messages.
-          headers:
-            X-Request-Id:
-              $ref: '#/components/headers/RequestID'
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/MessagePage'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "415":
-          $ref: '#/components/responses/BadEncoding'
-        "429":
-          $ref: '#/components/responses/TooManyRequests'
-        "500":
-          $ref: '#/components/responses/Failed'
-        "503":
-          $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/messages/{sequence}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -2911,8 +2907,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/messages/by-id/{message_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -2963,8 +2957,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/delayed/{message_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -2995,8 +2987,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/purge:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3043,8 +3033,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/redrive:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3108,8 +3096,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/state:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -3135,8 +3121,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/health:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -3164,8 +3148,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/topics:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -3218,8 +3200,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/topics/{queue_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3288,8 +3268,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/topics/{queue_id}/subscriptions:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3342,8 +3320,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/topics/{queue_id}/subscriptions/{group_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3394,8 +3370,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/sqs-queues:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     post:
@@ -3427,8 +3401,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/sqs-attributes:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3460,8 +3432,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/redrive-to-source:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3494,8 +3464,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/dead-letter-causes:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3526,8 +3494,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/filter-test:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3560,8 +3526,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/shared-topics:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3587,8 +3551,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/shared-topics/{topic_arn}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3637,8 +3599,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/policy-test:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3671,8 +3631,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/blocked-keys:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3700,8 +3658,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/messages/{sequence}/skip:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3725,8 +3681,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/messages/{sequence}/dead-letter:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3756,8 +3710,6 @@ paths:
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/consumers:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3802,58 +3754,7 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
-  /v2/{project_id}/queues/{queue_id}/groups/{group_id}:
-    servers:
-      - url: /
-    parameters:
-      - $ref: '#/components/parameters/ProjectID'
-      - $ref: '#/components/parameters/QueueID'
-      - $ref: '#/components/parameters/GroupID'
-    patch:
-      operationId: updateGroup
-      tags: [groups]
-      summary: Change a consumer group's filter, target or delivery policy
-      description: |
-        A change of the filter or target waits up to five seconds for the target to catch up. It then applies to all undelivered
-        messages of a group with a target queue. In any other group a new filter applies to the unread messages.
-        A group cannot gain or lose its target, or change between a queue and a URL. Of an SNS subscription, only `delivery` can be changed.
-        Requires `manage` and `consume` on the queue, and `manage` on the target queue. `manage` on the queue is
-        enough to change `delivery` of a group without a target, and to pause any group with `delivery.paused`.
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              $ref: '#/components/schemas/GroupChange'
-      responses:
-        "200":
-          description: The group.
-          headers:
-            X-Request-Id:
-              $ref: '#/components/headers/RequestID'
-          content:
-            application/json:
-              schema:
-                $ref: '#/components/schemas/UpdatedGroup'
-        "400":
-          $ref: '#/components/responses/BadRequest'
-        "401":
-          $ref: '#/components/responses/Unauthorized'
-        "403":
-          $ref: '#/components/responses/Forbidden'
-        "404":
-          $ref: '#/components/responses/NotFound'
-        "415":
-          $ref: '#/components/responses/BadEncoding'
-        "429":
-          $ref: '#/components/responses/TooManyRequests'
-        "500":
-          $ref: '#/components/responses/Failed'
-        "503":
-          $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/position:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3899,8 +3800,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/bulk/messages:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3949,8 +3848,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/bulk/import:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -3999,8 +3896,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/bulk/lines:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -4046,15 +3941,18 @@ paths:
                 additionalProperties: false
                 required: [stored, invalid_utf8]
                 properties:
-                  stored: {type: integer}
+                  stored: {type: integer, format: int64}
                   invalid_utf8:
                     type: integer
+                    format: int64
                     description: Lines in which invalid UTF-8 was replaced. Their attribute `original_base64` has the original.
                   invalid_json:
                     type: integer
+                    format: int64
                     description: Lines that are not JSON, and were stored as strings with the attribute `invalid_json`. Omitted if 0.
                   split:
                     type: integer
+                    format: int64
                     description: Lines that were stored in pieces, with the attributes `split_id`, `split_index` and `split_count`. Omitted if 0.
         "400":
           $ref: '#/components/responses/BadRequest'
@@ -4075,8 +3973,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/bulk/messages:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -4123,8 +4019,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/bulk/deadletters:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -4168,8 +4062,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/extend:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -4214,8 +4106,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/queues/{queue_id}/groups/{group_id}/deadletters/extend:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/QueueID'
@@ -4260,8 +4150,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/events:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -4314,8 +4202,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/jobs:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
     get:
@@ -4356,8 +4242,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/jobs/{job_id}:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/JobID'
@@ -4392,8 +4276,6 @@ paths:
         "503":
           $ref: '#/components/responses/Unavailable'
   /v2/{project_id}/jobs/{job_id}/cancel:
-    servers:
-      - url: /
     parameters:
       - $ref: '#/components/parameters/ProjectID'
       - $ref: '#/components/parameters/JobID'
@@ -4521,12 +4403,12 @@ components:
       name: page_size
       in: query
       description: Groups per page. Paging needs current_page as well.
-      schema: {type: integer, minimum: 1}
+      schema: {type: integer, format: int64, minimum: 1}
     CurrentPage:
       name: current_page
       in: query
       description: Page to show; the first is 1.
-      schema: {type: integer, minimum: 1}
+      schema: {type: integer, format: int64, minimum: 1}
     From:
       name: from
       in: query
@@ -4635,6 +4517,7 @@ components:
       description: The message's sequence number in its queue, starting at 1.
       schema:
         type: integer
+        format: int64
         minimum: 1
     JobID:
       name: job_id
@@ -4879,7 +4762,7 @@ components:
       properties:
         queues: {type: integer, minimum: 0, maximum: 5000}
         groups_per_queue: {type: integer, minimum: 1, maximum: 100}
-        stored_bytes: {type: integer, minimum: 1048576}
+        stored_bytes: {type: integer, format: int64, minimum: 1048576}
         topics: {type: integer, minimum: 0, maximum: 5000}
         subscriptions_per_topic: {type: integer, minimum: 0, maximum: 200, description: Also limits the groups with a target of each queue.}
         alarms: {type: integer, minimum: 0, maximum: 5000, description: 0 or absent if monitoring.alarms_per_project applies.}
@@ -4906,9 +4789,9 @@ components:
           additionalProperties: false
           required: [queues, stored_bytes]
           properties:
-            queues: {type: integer, minimum: 0}
-            topics: {type: integer, minimum: 0}
-            stored_bytes: {type: integer, minimum: 0}
+            queues: {type: integer, format: int64, minimum: 0}
+            topics: {type: integer, format: int64, minimum: 0}
+            stored_bytes: {type: integer, format: int64, minimum: 0}
         access_key:
           $ref: '#/components/schemas/AccessKeyWithSecret'
     ProjectState:
@@ -4955,9 +4838,9 @@ components:
           description: A human-readable summary of cluster health and failure tolerance.
           example: 3 of 3, can lose 1
         stores: {type: boolean, description: Whether the cluster accepts writes.}
-        can_lose: {type: integer, minimum: 0}
-        size: {type: integer, minimum: 1, description: 'Expected number of nodes, or the actual number during a replacement.'}
-        up: {type: integer, minimum: 0, description: Number of healthy nodes that agree on a leader.}
+        can_lose: {type: integer, format: int64, minimum: 0}
+        size: {type: integer, format: int64, minimum: 1, description: 'Expected number of nodes, or the actual number during a replacement.'}
+        up: {type: integer, format: int64, minimum: 0, description: Number of healthy nodes that agree on a leader.}
         leader: {type: string, description: The cluster leader. Empty if no quorum agrees on one.}
         nodes:
           type: array
@@ -4974,10 +4857,10 @@ components:
           additionalProperties: false
           required: [projects, projects_without, oldest_age_seconds]
           properties:
-            projects: {type: integer, minimum: 0, description: Projects that have a backup.}
-            projects_without: {type: integer, minimum: 0, description: Projects that have none.}
+            projects: {type: integer, format: int64, minimum: 0, description: Projects that have a backup.}
+            projects_without: {type: integer, format: int64, minimum: 0, description: Projects that have none.}
             oldest_project: {type: string, description: The project with the oldest last backup.}
-            oldest_age_seconds: {type: integer, minimum: 0}
+            oldest_age_seconds: {type: integer, format: int64, minimum: 0}
     ClusterNode:
       type: object
       additionalProperties: false
@@ -4985,7 +4868,7 @@ components:
       properties:
         name: {type: string}
         version: {type: string}
-        uptime_seconds: {type: integer, minimum: 0, description: Seconds since the process started.}
+        uptime_seconds: {type: integer, format: int64, minimum: 0, description: Seconds since the process started.}
         ready: {type: boolean, description: The result of /readyz.}
         reason: {type: string, description: Why the node is not ready. Absent if it is ready.}
         keys_differ_from:
@@ -4997,13 +4880,13 @@ components:
           additionalProperties: false
           required: [total_bytes, used_bytes, free_bytes, keep_free_bytes, reserve_bytes, full]
           properties:
-            total_bytes: {type: integer, minimum: 0}
-            used_bytes: {type: integer, minimum: 0, description: 'Space used on the file system, including by other programs.'}
-            free_bytes: {type: integer, minimum: 0, description: Space available for writing.}
-            keep_free_bytes: {type: integer, minimum: 0, description: Sends are rejected when free space falls below this value.}
-            reserve_bytes: {type: integer, minimum: 0, description: Space reserved for essential writes.}
+            total_bytes: {type: integer, format: int64, minimum: 0}
+            used_bytes: {type: integer, format: int64, minimum: 0, description: 'Space used on the file system, including by other programs.'}
+            free_bytes: {type: integer, format: int64, minimum: 0, description: Space available for writing.}
+            keep_free_bytes: {type: integer, format: int64, minimum: 0, description: Sends are rejected when free space falls below this value.}
+            reserve_bytes: {type: integer, format: int64, minimum: 0, description: Space reserved for essential writes.}
             full: {type: boolean}
-            limit_used_percent: {type: integer, minimum: 0, description: Stored data as a percentage of disk.limit. Sends are rejected at 100. Absent if 0.}
+            limit_used_percent: {type: integer, format: int64, minimum: 0, description: Stored data as a percentage of disk.limit. Sends are rejected at 100. Absent if 0.}
         members:
           type: array
           items:
@@ -5024,15 +4907,15 @@ components:
         up: {type: boolean, description: Whether the embedded NATS server can store data.}
         reason: {type: string, description: Why the server is down. Absent if it is up.}
         sees: {type: string, description: The cluster leader according to this server. Empty if there is none.}
-        raft_groups: {type: integer, minimum: 0, description: 'Number of Raft groups on this server, including the metadata group.'}
-        led_streams: {type: integer, minimum: 0, description: Number of streams that this server leads.}
-        led_consumers: {type: integer, minimum: 0, description: Number of JetStream consumers that this server leads.}
-        replicas_current: {type: integer, minimum: 0, description: Number of up-to-date followers of the Raft groups that this server leads.}
-        replicas_behind: {type: integer, minimum: 0}
-        replicas_offline: {type: integer, minimum: 0}
-        stored_bytes: {type: integer, minimum: 0}
-        stored_bytes_limit: {type: integer, minimum: 0}
-        restarts: {type: integer, minimum: 0, description: Restarts of the embedded server since the process started.}
+        raft_groups: {type: integer, format: int64, minimum: 0, description: 'Number of Raft groups on this server, including the metadata group.'}
+        led_streams: {type: integer, format: int64, minimum: 0, description: Number of streams that this server leads.}
+        led_consumers: {type: integer, format: int64, minimum: 0, description: Number of JetStream consumers that this server leads.}
+        replicas_current: {type: integer, format: int64, minimum: 0, description: Number of up-to-date followers of the Raft groups that this server leads.}
+        replicas_behind: {type: integer, format: int64, minimum: 0}
+        replicas_offline: {type: integer, format: int64, minimum: 0}
+        stored_bytes: {type: integer, format: int64, minimum: 0}
+        stored_bytes_limit: {type: integer, format: int64, minimum: 0}
+        restarts: {type: integer, format: int64, minimum: 0, description: Restarts of the embedded server since the process started.}
         leaving: {type: boolean, description: Present while the node is being retired.}
         zone: {type: string, description: Absent in a cluster without zones.}
     ClusterScrub:
@@ -5041,12 +4924,12 @@ components:
       additionalProperties: false
       required: [comparisons, readings, found, repaired]
       properties:
-        comparisons: {type: integer, minimum: 0, description: Number of message count comparisons.}
+        comparisons: {type: integer, format: int64, minimum: 0, description: Number of message count comparisons.}
         last_comparison: {type: string, format: date-time}
-        readings: {type: integer, minimum: 0, description: Number of full reads of the stored messages.}
+        readings: {type: integer, format: int64, minimum: 0, description: Number of full reads of the stored messages.}
         last_reading: {type: string, format: date-time}
-        found: {type: integer, minimum: 0, description: Number of replicas that differed from their peers.}
-        repaired: {type: integer, minimum: 0, description: Number of replicas rebuilt from their peers.}
+        found: {type: integer, format: int64, minimum: 0, description: Number of replicas that differed from their peers.}
+        repaired: {type: integer, format: int64, minimum: 0, description: Number of replicas rebuilt from their peers.}
     ClusterFinding:
       type: object
       description: A replica that differed from its peers.
@@ -5080,13 +4963,13 @@ components:
         source: {type: string, description: Client address or IPv6 network of the rejected requests.}
         code: {type: string, description: Error code of the rejected requests.}
         project: {type: string}
-        calls: {type: integer, minimum: 1}
+        calls: {type: integer, format: int64, minimum: 1}
     AuditRecord:
       type: object
       additionalProperties: false
       required: [sequence, time, kind, node, hash]
       properties:
-        sequence: {type: integer, minimum: 1}
+        sequence: {type: integer, format: int64, minimum: 1}
         time: {type: string, format: date-time}
         kind:
           type: string
@@ -5107,13 +4990,13 @@ components:
             groups: {type: array, items: {type: string}}
             member: {type: string, description: The affected cluster node.}
             queue_names: {type: array, items: {type: string}, description: Names of deleted queues.}
-            sequence: {type: integer, description: The skipped or dead-lettered message.}
+            sequence: {type: integer, format: int64, description: The skipped or dead-lettered message.}
             targets: {type: array, items: {type: string}, description: IDs of the queues that the groups deliver to.}
             endpoints: {type: array, items: {type: string}, description: 'Scheme, host and port of the URLs that the groups deliver to.'}
             destination: {type: string, description: 'ID of the queue that messages are moved to, or `sources` if they return to their source queues.'}
             attributes: {type: array, items: {type: string}, description: 'SQS attributes and delivery policies that were set, each as `name=value` truncated to 256 bytes.'}
             source: {type: string, description: 'The source of a purge. An SQS purge has `queue`, and includes delayed messages.'}
-            messages: {type: integer, minimum: 0, description: The number of messages that a purge removed. Absent for a dry run.}
+            messages: {type: integer, format: int64, minimum: 0, description: The number of messages that a purge removed. Absent for a dry run.}
             alarm: {type: string}
             access_key: {type: string}
             token: {type: string, description: Token ID.}
@@ -5135,9 +5018,9 @@ components:
                   field: {type: string, description: 'The name of the field, or `created` or `deleted`.'}
                   from: {type: string}
                   to: {type: string}
-            more_changes: {type: integer, description: The number of changes that did not fit into the record.}
+            more_changes: {type: integer, format: int64, description: The number of changes that did not fit into the record.}
             unchanged: {type: boolean, description: A definitions file or the creation of an SQS queue or a topic matched what existed.}
-        status: {type: integer, description: 'HTTP response status. With 5xx, the change may or may not have been applied.'}
+        status: {type: integer, format: int64, description: 'HTTP response status. With 5xx, the change may or may not have been applied.'}
         code: {type: string}
         request_id: {type: string}
         dry_run: {type: boolean, description: The call was a dry run and changed nothing. Versions before 0.5.0 do not set it.}
@@ -5163,9 +5046,9 @@ components:
       required: [intact, records, first, last]
       properties:
         intact: {type: boolean}
-        records: {type: integer, minimum: 0}
-        first: {type: integer, minimum: 0, description: Sequence number of the oldest retained record.}
-        last: {type: integer, minimum: 0}
+        records: {type: integer, format: int64, minimum: 0}
+        first: {type: integer, format: int64, minimum: 0, description: Sequence number of the oldest retained record.}
+        last: {type: integer, format: int64, minimum: 0}
         from: {type: string, format: date-time}
         to: {type: string, format: date-time}
         head: {type: string, description: Base64 hash of the last record. Save it to verify later that the records up to this one are unchanged.}
@@ -5174,7 +5057,7 @@ components:
           additionalProperties: false
           required: [sequence, reason]
           properties:
-            sequence: {type: integer}
+            sequence: {type: integer, format: int64}
             reason: {type: string}
     QueueID:
       type: string
@@ -5229,6 +5112,7 @@ components:
         max_bytes: {$ref: '#/components/schemas/MaxBytes'}
         retention_hours:
           type: integer
+          format: int64
           description: Rejected on creation. A new queue retains messages for 72 hours; change that with updateQueue.
     Keep:
       type: [string, 'null']
@@ -5257,8 +5141,8 @@ components:
         queue_mode:
           $ref: '#/components/schemas/Mode'
         reservation: {type: integer, minimum: 1, maximum: 20160, description: Retention period in minutes. Defaults to 4320.}
-        created: {type: integer, multipleOf: 1000, description: Unix time in milliseconds.}
-        eff_date: {type: integer, multipleOf: 1000, description: The same as created.}
+        created: {type: integer, format: int64, multipleOf: 1000, description: Unix time in milliseconds.}
+        eff_date: {type: integer, format: int64, multipleOf: 1000, description: The same as created.}
         max_msg_size_byte: {type: integer, const: 524288}
         produced_messages:
           $ref: '#/components/schemas/Count'
@@ -5268,7 +5152,7 @@ components:
           $ref: '#/components/schemas/RedrivePolicy'
         max_consume_count: {type: integer, minimum: 1, maximum: 1000, description: Above 100 only if an SQS client has set it. Absent when redrive_policy is disable.}
         keep: {type: string, const: until_consumed, description: Absent when messages are kept for the whole retention.}
-        max_bytes: {type: integer, minimum: 1, description: Absent without a limit.}
+        max_bytes: {type: integer, format: int64, minimum: 1, description: Absent without a limit.}
         warnings:
           type: array
           items: {type: string}
@@ -5396,8 +5280,8 @@ components:
           additionalProperties: false
           required: [min_seconds, max_seconds, source]
           properties:
-            min_seconds: {type: integer}
-            max_seconds: {type: integer}
+            min_seconds: {type: integer, format: int64}
+            max_seconds: {type: integer, format: int64}
             source: {$ref: '#/components/schemas/SettingSource'}
         max_attempts: {$ref: '#/components/schemas/EffectiveNumber'}
     TargetTimeout:
@@ -5442,14 +5326,14 @@ components:
       properties:
         paused: {type: boolean}
         rate: {type: number, description: Messages a second.}
-        max_in_flight: {type: integer}
+        max_in_flight: {type: integer, format: int64}
         retry:
           type: object
           additionalProperties: false
           required: [min_seconds, max_seconds]
           properties:
-            min_seconds: {type: integer}
-            max_seconds: {type: integer}
+            min_seconds: {type: integer, format: int64}
+            max_seconds: {type: integer, format: int64}
     DeliveryState:
       type: string
       description: |
@@ -5463,14 +5347,14 @@ components:
       properties:
         paused: {type: boolean, description: 'Stops deliveries to the group.'}
         rate: {type: number, description: 'Messages a second for the whole group. 0 is no limit.'}
-        max_in_flight: {type: integer, description: 'The most messages that the group has in flight. 0 is no limit.'}
+        max_in_flight: {type: integer, format: int64, description: 'The most messages that the group has in flight. 0 is no limit.'}
         retry:
           description: 'The delay after a failure or timeout, which doubles each time.'
           type: object
           additionalProperties: false
           properties:
-            min_seconds: {type: integer, description: 'The first delay. Defaults to 1.'}
-            max_seconds: {type: integer, description: 'The longest delay. Defaults to 600, or to `min_seconds` if that is more.'}
+            min_seconds: {type: integer, format: int64, description: 'The first delay. Defaults to 1.'}
+            max_seconds: {type: integer, format: int64, description: 'The longest delay. Defaults to 600, or to `min_seconds` if that is more.'}
     GroupChange:
       type: object
       additionalProperties: false
@@ -5657,33 +5541,33 @@ components:
       additionalProperties: false
       required: [messages, backlog, acknowledged, dead_lettered, filtered, discarded, skipped, expired, unknown, complete, redriven, filter_errors]
       properties:
-        messages: {type: integer}
-        backlog: {type: integer, description: Includes messages that the group's filter or tags have not been applied to yet.}
-        acknowledged: {type: [integer, 'null'], description: Acknowledged by a consumer or delivered to the target.}
-        dead_lettered: {type: [integer, 'null'], description: Moved to the group's dead letters or a dead-letter queue.}
-        filtered: {type: [integer, 'null'], description: Did not match the group's filter or tags.}
-        discarded: {type: [integer, 'null'], description: Dropped from another project's backlog in a nearly full project or topic.}
-        skipped: {type: [integer, 'null'], description: Skipped or purged.}
-        expired: {type: [integer, 'null'], description: 'Reached the end of their retention, read or not.'}
-        unknown: {type: integer, description: 'Left the backlog without a recorded outcome, for example under an earlier version.'}
+        messages: {type: integer, format: int64}
+        backlog: {type: integer, format: int64, description: Includes messages that the group's filter or tags have not been applied to yet.}
+        acknowledged: {type: [integer, 'null'], format: int64, description: Acknowledged by a consumer or delivered to the target.}
+        dead_lettered: {type: [integer, 'null'], format: int64, description: Moved to the group's dead letters or a dead-letter queue.}
+        filtered: {type: [integer, 'null'], format: int64, description: Did not match the group's filter or tags.}
+        discarded: {type: [integer, 'null'], format: int64, description: Dropped from another project's backlog in a nearly full project or topic.}
+        skipped: {type: [integer, 'null'], format: int64, description: Skipped or purged.}
+        expired: {type: [integer, 'null'], format: int64, description: 'Reached the end of their retention, read or not.'}
+        unknown: {type: integer, format: int64, description: 'Left the backlog without a recorded outcome, for example under an earlier version.'}
         complete: {type: boolean, description: 'If false, each outcome''s count is a lower bound, and null instead of 0.'}
         redriven: {$ref: '#/components/schemas/RedrivenOutcomes'}
-        filter_errors: {type: integer, description: 'Filter evaluations that failed, and so selected their message. A seek does not reset it.'}
+        filter_errors: {type: integer, format: int64, description: 'Filter evaluations that failed, and so selected their message. A seek does not reset it.'}
     RedrivenOutcomes:
       description: The same counts for dead letters that were redriven to the group. A seek does not reset them.
       type: object
       additionalProperties: false
       required: [messages, backlog, acknowledged, dead_lettered, filtered, discarded, skipped, expired, unknown, complete]
       properties:
-        messages: {type: integer}
-        backlog: {type: integer}
-        acknowledged: {type: [integer, 'null']}
-        dead_lettered: {type: [integer, 'null']}
-        filtered: {type: [integer, 'null']}
-        discarded: {type: [integer, 'null']}
-        skipped: {type: [integer, 'null']}
-        expired: {type: [integer, 'null']}
-        unknown: {type: integer}
+        messages: {type: integer, format: int64}
+        backlog: {type: integer, format: int64}
+        acknowledged: {type: [integer, 'null'], format: int64}
+        dead_lettered: {type: [integer, 'null'], format: int64}
+        filtered: {type: [integer, 'null'], format: int64}
+        discarded: {type: [integer, 'null'], format: int64}
+        skipped: {type: [integer, 'null'], format: int64}
+        expired: {type: [integer, 'null'], format: int64}
+        unknown: {type: integer, format: int64}
         complete: {type: boolean}
     Label:
       type: string
@@ -5692,9 +5576,10 @@ components:
       type: object
       additionalProperties: false
       required: [messages]
+      patternProperties:
+        ^returnId$: {type: [boolean, 'null']}
       properties:
         return_id: {type: [boolean, 'null'], default: false, description: Also spelled returnId.}
-        returnId: {type: [boolean, 'null']}
         messages:
           type: array
           minItems: 1
@@ -5705,9 +5590,10 @@ components:
       type: object
       additionalProperties: false
       required: [messages]
+      patternProperties:
+        ^returnId$: {type: [boolean, 'null']}
       properties:
         return_id: {type: [boolean, 'null'], default: false, description: Also spelled returnId.}
-        returnId: {type: [boolean, 'null']}
         messages:
           type: array
           minItems: 1
@@ -5718,6 +5604,8 @@ components:
       type: object
       additionalProperties: false
       required: [body]
+      patternProperties:
+        ^delayTime$: {type: [number, 'null']}
       properties:
         body:
           description: Any JSON value except null, nested at most 1000 levels. A topic or an SQS queue rejects the empty string.
@@ -5744,7 +5632,6 @@ components:
             Milliseconds until the message can be consumed. Also spelled delayTime. On a NORMAL
             queue, it defaults to the SQS attribute DelaySeconds, and 0 overrides that. A FIFO
             queue adds its DelaySeconds to every message.
-        delayTime: {type: [number, 'null']}
         deliver_at:
           type: [string, 'null']
           format: date-time
@@ -5799,7 +5686,7 @@ components:
       required: [error, error_code, state]
       properties:
         error: {type: [string, 'null']}
-        error_code: {type: [integer, 'null']}
+        error_code: {type: [integer, 'null'], format: int64}
         state: {type: integer, enum: [0, 1], description: 0 is stored and 1 is failed.}
         id: {type: string, minLength: 1, description: Only if return_id was true.}
     Deliveries:
@@ -5927,17 +5814,17 @@ components:
               additionalProperties: false
               required: [quota, used]
               properties:
-                quota: {type: integer, minimum: 0}
-                used: {type: integer, minimum: 0}
+                quota: {type: integer, format: int64, minimum: 0}
+                used: {type: integer, format: int64, minimum: 0}
             topics:
               type: object
               description: Present with include_topics.
               additionalProperties: false
               required: [quota, used, subscriptions_per_topic]
               properties:
-                quota: {type: integer, minimum: 0}
-                used: {type: integer, minimum: 0}
-                subscriptions_per_topic: {type: integer, minimum: 0}
+                quota: {type: integer, format: int64, minimum: 0}
+                used: {type: integer, format: int64, minimum: 0}
+                subscriptions_per_topic: {type: integer, format: int64, minimum: 0}
             resources:
               type: array
               items:
@@ -6032,8 +5919,8 @@ components:
       required: [action]
       properties:
         action: {type: string, enum: [filter, count]}
-        limit: {type: [string, integer], default: "1000"}
-        offset: {type: [string, integer], default: "0"}
+        limit: {type: [string, integer], description: Defaults to 1000.}
+        offset: {type: [string, integer], description: Defaults to 0.}
         tags:
           $ref: '#/components/schemas/TagFilter'
         tags_any:
@@ -6190,7 +6077,7 @@ components:
           type: array
           items:
             $ref: '#/components/schemas/AccessKey'
-        total: {type: integer}
+        total: {type: integer, format: int64}
     Scope:
       description: |
         The token's scope. Defaults to the caller's only project, or to unscoped if there are several.
@@ -6498,9 +6385,9 @@ components:
           additionalProperties: false
           required: [from, to, step, series]
           properties:
-            from: {type: integer, description: Unix time in milliseconds.}
-            to: {type: integer}
-            step: {type: integer, description: Seconds.}
+            from: {type: integer, format: int64, description: Unix time in milliseconds.}
+            to: {type: integer, format: int64}
+            step: {type: integer, format: int64, description: Seconds.}
             series:
               type: array
               items:
@@ -6521,7 +6408,7 @@ components:
                       additionalProperties: false
                       required: [timestamp, value]
                       properties:
-                        timestamp: {type: integer}
+                        timestamp: {type: integer, format: int64}
                         value: {type: [number, 'null']}
     NewAlarm:
       type: object
@@ -6576,9 +6463,9 @@ components:
             required: [url]
             properties:
               url: {type: string, description: 'The full URL for callers with the manage permission. Others see the scheme and host, followed by `/...`.'}
-        muted_until: {type: [integer, 'null'], description: Unix time in milliseconds.}
-        created: {type: integer}
-        changed: {type: integer}
+        muted_until: {type: [integer, 'null'], format: int64, description: Unix time in milliseconds.}
+        created: {type: integer, format: int64}
+        changed: {type: integer, format: int64}
         status: {type: string, enum: [ok, pending, firing, muted, disabled]}
         targets:
           type: array
@@ -6593,10 +6480,10 @@ components:
               group_id: {type: string}
               group_name: {type: string}
               status: {type: string, enum: [pending, firing]}
-              since: {type: integer}
-              no_data_since: {type: [integer, 'null']}
+              since: {type: integer, format: int64}
+              no_data_since: {type: [integer, 'null'], format: int64}
               value: {type: [number, 'null'], description: The metric value when the status changed.}
-        notifications_waiting: {type: integer}
+        notifications_waiting: {type: integer, format: int64}
         notification_errors: {type: array, items: {type: string}, description: The error of each webhook whose last notification attempt failed. Tests do not count.}
         queue_name: {type: string, description: 'If the queue is deleted, the alarm follows a new or restored queue of this name, and `queue_id` changes.'}
         group_name: {type: string, description: The alarm follows a recreated group likewise.}
@@ -6606,7 +6493,7 @@ components:
       additionalProperties: false
       required: [total, alarms]
       properties:
-        total: {type: integer}
+        total: {type: integer, format: int64}
         alarms:
           type: array
           items:
@@ -6624,7 +6511,7 @@ components:
       properties:
         notification_id: {type: string, description: The same for every attempt.}
         url: {type: string}
-        attempt: {type: integer}
+        attempt: {type: integer, format: int64}
         success: {type: boolean}
         error: {type: string}
         given_up: {type: boolean}
@@ -6649,7 +6536,7 @@ components:
             additionalProperties: false
             required: [at, change, delivery]
             properties:
-              at: {type: integer}
+              at: {type: integer, format: int64}
               change:
                 oneOf:
                   - type: 'null'
@@ -6671,6 +6558,7 @@ components:
                   - $ref: '#/components/schemas/Notification'
     MaxBytes:
       type: [integer, 'null']
+      format: int64
       minimum: 0
       maximum: 1125899906842624
       description: |
@@ -6722,7 +6610,7 @@ components:
         description: {type: string}
         retention_hours: {type: integer, minimum: 1, maximum: 336, description: 'Messages expire after this time, even if unconsumed.'}
         keep: {type: string, enum: [retention, until_consumed], description: 'Whether acknowledged messages stay until they expire, or only until every group has consumed them.'}
-        max_bytes: {type: [integer, string], description: 'Bytes, or a size such as 512MiB. 0 is no limit.'}
+        max_bytes: {type: [integer, string], format: int64, description: 'Bytes, or a size such as 512MiB. 0 is no limit.'}
         redrive_policy: {type: string, enum: [enable, disable], description: 'Turns dead-lettering on or off. `enable` needs `max_consume_count`.'}
         max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 'Failed attempts after which a message becomes a dead letter, at most 100 on a REST queue. 0 disables dead-lettering.'}
         dead_letter_queue: {type: string, description: Name of the SQS dead-letter queue.}
@@ -6857,10 +6745,10 @@ components:
               value: {type: string}
               action: {type: string, enum: [delete, reset, keep], description: What pruning does.}
               reason: {type: string, description: Why pruning keeps it.}
-              messages: {type: integer, description: How many messages its removal can lose.}
+              messages: {type: integer, format: int64, description: How many messages its removal can lose.}
               drift: {type: boolean, description: 'False for what belongs to others, and for what files leave alone.'}
         prune: {type: string, description: The `prune` parameter of the next request.}
-        remaining: {type: integer, description: Objects that the next request continues with.}
+        remaining: {type: integer, format: int64, description: Objects that the next request continues with.}
     DeleteQueues:
       type: object
       additionalProperties: false
@@ -6888,10 +6776,10 @@ components:
       additionalProperties: false
       required: [sequence, sent, size, labels, body]
       properties:
-        sequence: {type: integer, minimum: 1}
+        sequence: {type: integer, format: int64, minimum: 1}
         id: {type: string}
         sent: {type: string, format: date-time}
-        size: {type: integer, minimum: 1, description: Bytes as stored.}
+        size: {type: integer, format: int64, minimum: 1, description: Bytes as stored.}
         labels: {type: array, maxItems: 3, items: {type: string}}
         state: {$ref: '#/components/schemas/MessageState'}
         leased_until: {type: string, format: date-time}
@@ -6921,8 +6809,8 @@ components:
         group_name: {type: string}
         dead_letter_queue_id: {type: string, description: 'The dead-letter queue that stores the message, and that its `sequence` refers to. Absent if its group stores it.'}
         first_received: {type: string, format: date-time, description: When the message was first delivered.}
-        source_sequence: {type: integer, description: The message's sequence number in its source queue.}
-        failures: {type: integer}
+        source_sequence: {type: integer, format: int64, description: The message's sequence number in its source queue.}
+        failures: {type: integer, format: int64}
         reason: {type: string, description: The reason for the last failure.}
         cause: {type: string, description: The first line of the reason with numbers and IDs masked.}
         died: {type: string, format: date-time, description: When the message was dead-lettered. Its retention and from_time refer to this time.}
@@ -6932,9 +6820,9 @@ components:
       required: [messages, scanned]
       properties:
         messages: {type: array, maxItems: 200, items: {$ref: '#/components/schemas/PeekedMessage'}}
-        scanned: {type: integer, description: Number of messages scanned.}
+        scanned: {type: integer, format: int64, description: Number of messages scanned.}
         filter_errors: {$ref: '#/components/schemas/FilterErrors'}
-        last_sequence: {type: integer, description: "The last sequence number that was assigned before the page was read, even if that message has been deleted."}
+        last_sequence: {type: integer, format: int64, description: "The last sequence number that was assigned before the page was read, even if that message has been deleted."}
         next: {type: string, description: Cursor of the next page; absent when there is nothing more.}
     MessageHistory:
       type: object
@@ -6954,10 +6842,10 @@ components:
             `consumed`: removed because all groups have settled it. `gone`: it has left the queue, but
             a dead letter or its FIFO ID shows that it was there. `unknown`: not found.
           enum: [stored, delayed, cancelled, consumed, gone, unknown]
-        sequence: {type: integer, minimum: 1, description: The message's sequence number in the queue.}
+        sequence: {type: integer, format: int64, minimum: 1, description: The message's sequence number in the queue.}
         due: {type: string, format: date-time, description: When a delayed message becomes visible.}
         groups: {type: array, items: {$ref: '#/components/schemas/GroupHistory'}}
-        scanned: {type: integer, description: Number of messages scanned.}
+        scanned: {type: integer, format: int64, description: Number of messages scanned.}
         next: {type: string, description: Cursor that continues the search. Present if the message was not found and older messages remain.}
         message: {$ref: '#/components/schemas/PeekedMessage'}
     GroupHistory:
@@ -6972,10 +6860,10 @@ components:
         outcome: {$ref: '#/components/schemas/MessageOutcome'}
         reason: {type: string, description: 'With `explain`: why the current filter rejects a `filtered` message, or why it was `skipped`. It can quote the message.'}
         leased_until: {type: string, format: date-time}
-        failures: {type: integer, description: Number of recorded failed deliveries.}
+        failures: {type: integer, format: int64, description: Number of recorded failed deliveries.}
         last_error: {type: string, description: The reason for the last failure of an unsettled message.}
         dead: {$ref: '#/components/schemas/DeadLetter'}
-        dead_letter_sequence: {type: integer, minimum: 1, description: Selects the dead letter in a redrive or a purge.}
+        dead_letter_sequence: {type: integer, format: int64, minimum: 1, description: Selects the dead letter in a redrive or a purge.}
         redriven:
           type: object
           description: The dead letter after its latest redrive to the group.
@@ -7016,7 +6904,7 @@ components:
           type: array
           minItems: 1
           maxItems: 1000
-          items: {type: integer, minimum: 1}
+          items: {type: integer, format: int64, minimum: 1}
           description: The dead letters that the group stores or, without group_id, the messages of the dead-letter queue. In-flight ones are skipped. If omitted, all are purged.
         message_ids: {$ref: '#/components/schemas/DeadLetterIDs'}
         numbering: {$ref: '#/components/schemas/Numbering'}
@@ -7043,9 +6931,9 @@ components:
       properties:
         source: {type: string}
         dry_run: {type: boolean}
-        messages: {type: integer, minimum: 0}
-        in_flight: {type: integer, minimum: 1, description: 'Selected dead letters that stay, because they are in flight or follow such a one with the same FIFO key.'}
-        of_other_queues: {type: integer, minimum: 1, description: 'Selected dead letters that this queue stores as a dead-letter queue, including those in flight.'}
+        messages: {type: integer, format: int64, minimum: 0}
+        in_flight: {type: integer, format: int64, minimum: 1, description: 'Selected dead letters that stay, because they are in flight or follow such a one with the same FIFO key.'}
+        of_other_queues: {type: integer, format: int64, minimum: 1, description: 'Selected dead letters that this queue stores as a dead-letter queue, including those in flight.'}
     Position:
       type: object
       additionalProperties: false
@@ -7053,7 +6941,7 @@ components:
       properties:
         to: {type: string, enum: [begin, end, time, sequence]}
         time: {type: [string, 'null'], format: date-time, description: Selects the first message visible at or after this time.}
-        sequence: {type: [integer, 'null'], minimum: 1}
+        sequence: {type: [integer, 'null'], format: int64, minimum: 1}
     Move:
       type: object
       additionalProperties: false
@@ -7061,7 +6949,7 @@ components:
       properties:
         to: {type: string, enum: [begin, end, time, sequence]}
         time: {type: [string, 'null'], format: date-time, description: Selects the first message visible at or after this time.}
-        sequence: {type: [integer, 'null'], minimum: 1}
+        sequence: {type: [integer, 'null'], format: int64, minimum: 1}
         dry_run: {type: [boolean, 'null']}
     MoveResult:
       type: object
@@ -7069,10 +6957,10 @@ components:
       required: [dry_run, from_sequence, to_sequence, skipped, repeated, exact]
       properties:
         dry_run: {type: boolean}
-        from_sequence: {type: integer}
-        to_sequence: {type: integer}
-        skipped: {type: integer, minimum: 0, description: Messages not settled that will not be delivered.}
-        repeated: {type: integer, minimum: 0, description: Settled messages that will be delivered again.}
+        from_sequence: {type: integer, format: int64}
+        to_sequence: {type: integer, format: int64}
+        skipped: {type: integer, format: int64, minimum: 0, description: Messages not settled that will not be delivered.}
+        repeated: {type: integer, format: int64, minimum: 0, description: Settled messages that will be delivered again.}
         exact: {type: boolean, description: Whether the counts are exact. They are estimates if messages were settled after one that is in flight.}
     Consumers:
       type: object
@@ -7094,10 +6982,10 @@ components:
         actor: {$ref: '#/components/schemas/AuditActor'}
         address: {type: string, description: Client address. Shown to operators and callers with the manage permission.}
         user_agent: {type: string, maxLength: 128, description: Start of the User-Agent header of the latest poll. Shown to the same callers as the address.}
-        waiting_polls: {type: integer, minimum: 0, description: Number of waiting long polls.}
+        waiting_polls: {type: integer, format: int64, minimum: 0, description: Number of waiting long polls.}
         last_poll: {type: string, format: date-time, description: When a poll last began or ended.}
         last_ack: {type: string, format: date-time, description: When an acknowledgement last succeeded.}
-        in_flight_messages: {type: integer, minimum: 0, description: Messages delivered to this consumer and not yet acknowledged.}
+        in_flight_messages: {type: integer, format: int64, minimum: 0, description: Messages delivered to this consumer and not yet acknowledged.}
         leased_since: {type: string, format: date-time, description: When the oldest in-flight message was delivered.}
         leased_until: {type: string, format: date-time, description: When the last visibility timeout expires.}
     Extend:
@@ -7137,7 +7025,7 @@ components:
         group_id: {type: string, description: The group that owns the dead letters. Omit it for all dead letters in a dead-letter queue.}
         target: {type: string, enum: [group, queue, other]}
         queue_id: {type: [string, 'null'], description: The destination queue for the target `other`. The caller needs the manage permission on it too.}
-        sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, minimum: 1}, description: 'The dead letters that the group stores or, without group_id, the messages of the dead-letter queue. Omit for all. Null and an empty array are rejected.'}
+        sequences: {type: array, minItems: 1, maxItems: 1000, items: {type: integer, format: int64, minimum: 1}, description: 'The dead letters that the group stores or, without group_id, the messages of the dead-letter queue. Omit for all. Null and an empty array are rejected.'}
         message_ids: {$ref: '#/components/schemas/DeadLetterIDs'}
         numbering: {$ref: '#/components/schemas/Numbering'}
         cause: {type: string, minLength: 1}
@@ -7166,11 +7054,11 @@ components:
           $ref: '#/components/schemas/Job'
           description: The next job, in the response to a redrive whose dead letters are in several groups or dead-letter queues. It can have a next job itself.
         dry_run: {type: boolean}
-        rate: {type: integer}
-        total: {type: integer, description: 'Number of dead letters when the job started. In a dead-letter queue, it includes those of other sources until the job ends.'}
-        moved: {type: integer}
-        skipped: {type: integer, description: Dead letters that did not match the filter or were in flight.}
-        failed: {type: integer, description: Dead letters that could not be moved and remain in place.}
+        rate: {type: integer, format: int64}
+        total: {type: integer, format: int64, description: 'Number of dead letters when the job started. In a dead-letter queue, it includes those of other sources until the job ends.'}
+        moved: {type: integer, format: int64}
+        skipped: {type: integer, format: int64, description: Dead letters that did not match the filter or were in flight.}
+        failed: {type: integer, format: int64, description: Dead letters that could not be moved and remain in place.}
         problem: {type: string}
         filter_errors: {$ref: '#/components/schemas/FilterErrors'}
         created: {type: string, format: date-time}
@@ -7192,10 +7080,10 @@ components:
         id: {$ref: '#/components/schemas/QueueID'}
         name: {type: string}
         queue_mode: {type: string}
-        messages: {type: integer, description: Messages the queue retains.}
-        bytes: {type: integer, description: 'Size of the retained messages, excluding replication.'}
-        produced_messages: {type: integer, description: Messages ever stored in the queue.}
-        scheduled_messages: {type: integer, description: Messages sent with a delay that are not due yet. Not part of `messages`.}
+        messages: {type: integer, format: int64, description: Messages the queue retains.}
+        bytes: {type: integer, format: int64, description: 'Size of the retained messages, excluding replication.'}
+        produced_messages: {type: integer, format: int64, description: Messages ever stored in the queue.}
+        scheduled_messages: {type: integer, format: int64, description: Messages sent with a delay that are not due yet. Not part of `messages`.}
     LiveGroups:
       description: The data of an event `groups`.
       type: object
@@ -7215,24 +7103,24 @@ components:
         id: {$ref: '#/components/schemas/GroupID'}
         queue_id: {$ref: '#/components/schemas/QueueID'}
         name: {type: string}
-        available_messages: {type: integer, description: 'The backlog: messages the group has not settled, in flight or not.'}
-        in_flight_messages: {type: integer, description: Messages delivered and not yet acknowledged.}
-        dead_letters: {type: integer, description: Unacknowledged dead letters.}
-        waiting_consumers: {type: integer, description: Consumers that wait for messages of a NORMAL queue.}
+        available_messages: {type: integer, format: int64, description: 'The backlog: messages the group has not settled, in flight or not.'}
+        in_flight_messages: {type: integer, format: int64, description: Messages delivered and not yet acknowledged.}
+        dead_letters: {type: integer, format: int64, description: Unacknowledged dead letters.}
+        waiting_consumers: {type: integer, format: int64, description: Consumers that wait for messages of a NORMAL queue.}
         oldest_message_at: {type: [string, 'null'], format: date-time, description: When the oldest message that is not settled was stored.}
-        ready_messages: {type: integer, description: Unsettled messages that are neither in flight nor delayed.}
-        delayed_messages: {type: integer, description: 'Messages hidden by a send, queue or retry delay.'}
-        blocked_keys: {type: integer, description: Group keys whose first message has failed.}
+        ready_messages: {type: integer, format: int64, description: Unsettled messages that are neither in flight nor delayed.}
+        delayed_messages: {type: integer, format: int64, description: 'Messages hidden by a send, queue or retry delay.'}
+        blocked_keys: {type: integer, format: int64, description: Group keys whose first message has failed.}
         failing_messages:
           description: The unsettled messages of a standard queue that have failed or timed out at least five times. Absent if there is none.
           type: object
           additionalProperties: false
           required: [count]
           properties:
-            count: {type: integer}
+            count: {type: integer, format: int64}
             sequence: {type: integer, format: int64, description: The message that has failed most often. Absent if all are redriven messages.}
-            attempts: {type: integer, description: The failed attempts of that message.}
-        consumed_total: {type: [integer, 'null'], description: Messages ever settled as of the latest sample.}
+            attempts: {type: integer, format: int64, description: The failed attempts of that message.}
+        consumed_total: {type: [integer, 'null'], format: int64, description: Messages ever settled as of the latest sample.}
         dead_letter_queue: {type: boolean, description: The backlog is the content of a dead-letter queue and is included in dead_letters.}
         has_delivery_settings: {type: boolean, description: 'The group has a target or a delivery policy, which the list of the queue''s groups shows.'}
         state: {$ref: '#/components/schemas/GroupState'}
@@ -7260,8 +7148,8 @@ components:
         missing_queue: {type: string, description: 'With `shared_topic`, the name of the subscribed queue if that does not exist. `queue_id` then identifies no queue.'}
         needs_attention: {type: boolean, description: True unless `health` is `healthy` or `unknown`. Alarms can watch the metric of this name.}
         delivery_state: {$ref: '#/components/schemas/DeliveryState'}
-        recently_discarded: {type: [integer, 'null'], description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}
-        recently_expired: {type: [integer, 'null'], description: 'Messages that expired in the backlog in the last 15 minutes, as of the latest sample.'}
+        recently_discarded: {type: [integer, 'null'], format: int64, description: 'Messages discarded in the last 15 minutes, as of the latest sample.'}
+        recently_expired: {type: [integer, 'null'], format: int64, description: 'Messages that expired in the backlog in the last 15 minutes, as of the latest sample.'}
         in_per_second: {type: [number, 'null'], description: Rate at which messages entered the group's backlog in the last minute.}
         out_per_second: {type: [number, 'null'], description: 'Rate at which messages left the group''s backlog in the last minute, with any outcome.'}
     GroupState:
@@ -7335,7 +7223,7 @@ components:
         last_success_at: {type: string, format: date-time}
         last_error: {type: string}
         last_error_at: {type: string, format: date-time}
-        last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
+        last_status: {type: integer, format: int64, description: The HTTP status of the latest request. Absent if it got no response.}
         last_response:
           type: string
           maxLength: 512
@@ -7403,8 +7291,8 @@ components:
       required: [causes, counted, other, complete]
       properties:
         causes: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/Cause'}}
-        counted: {type: integer}
-        other: {type: integer, description: Counted dead letters whose cause is not listed.}
+        counted: {type: integer, format: int64}
+        other: {type: integer, format: int64, description: Counted dead letters whose cause is not listed.}
         complete: {type: boolean, description: False if a limit ended the scan.}
     Cause:
       type: object
@@ -7412,7 +7300,7 @@ components:
       required: [cause, count, example, last_at]
       properties:
         cause: {type: string}
-        count: {type: integer}
+        count: {type: integer, format: int64}
         example: {type: string, description: The reason of the newest dead letter.}
         last_at: {type: string, format: date-time}
     BlockedKeys:
@@ -7420,7 +7308,7 @@ components:
       additionalProperties: false
       required: [total, keys, last_failure]
       properties:
-        total: {type: integer}
+        total: {type: integer, format: int64}
         keys: {type: array, maxItems: 100, items: {$ref: '#/components/schemas/BlockedKey'}}
         last_failure:
           type: [object, 'null']
@@ -7436,11 +7324,11 @@ components:
       required: [group_key, sequence, message_id, failures, last_error, messages_behind, since, in_flight, next_attempt]
       properties:
         group_key: {type: string, description: Empty for messages without a key.}
-        sequence: {type: integer, description: The first unsettled message of the key.}
+        sequence: {type: integer, format: int64, description: The first unsettled message of the key.}
         message_id: {type: string}
-        failures: {type: integer}
+        failures: {type: integer, format: int64}
         last_error: {type: string}
-        messages_behind: {type: integer, description: A lower bound.}
+        messages_behind: {type: integer, format: int64, description: A lower bound.}
         since: {type: string, format: date-time, description: The first delivery of the message.}
         in_flight: {type: boolean}
         next_attempt: {type: [string, 'null'], format: date-time, description: When the delay or visibility timeout ends. Null if deliverable now.}
@@ -7498,8 +7386,8 @@ components:
       required: [sequence, sent, delivery_count]
       properties:
         id: {type: string}
-        sequence: {type: integer, description: The message's sequence number in its queue.}
+        sequence: {type: integer, format: int64, description: The message's sequence number in its queue.}
         sent: {type: string, format: date-time}
         labels: {type: array, maxItems: 3, items: {type: string}, description: 'The message tags of a dead letter, which has no tags field.'}
-        delivery_count: {type: integer, minimum: 1, description: 'One more than the number of failed deliveries to the group. Released deliveries do not count.'}
+        delivery_count: {type: integer, format: int64, minimum: 1, description: 'One more than the number of failed deliveries to the group. Released deliveries do not count.'}
         first_delivered: {type: string, format: date-time, description: 'Absent on a redelivery if the first delivery was not recorded, as on queues without dead-lettering.'}

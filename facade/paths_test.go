@@ -26,10 +26,7 @@ func everyPath(t *testing.T, method string, with func(path string)) {
 			continue
 		}
 		n++
-		if len(item.Servers) == 0 {
-			path = "/v2" + path
-		}
-		path = values.Replace(path)
+		path = values.Replace(openapitest.FullPath(doc, path))
 		for open := strings.IndexByte(path, '{'); open >= 0; open = strings.IndexByte(path, '{') {
 			path = path[:open] + "x" + path[strings.IndexByte(path, '}')+1:]
 		}

@@ -65,9 +65,7 @@ func queueReferences(t *testing.T) []named {
 	short := strings.NewReplacer("{project_id}", "{project}", "{queue_id}", "{queue}", "{group_id}", "{group}", "{access_key_id}", "{access_key}", "{alarm_id}", "{alarm}", "{job_id}", "{job}")
 	var all []named
 	for path, item := range doc.Paths.Map() {
-		if len(item.Servers) == 0 {
-			path = "/v2" + path
-		}
+		path = openapitest.FullPath(doc, path)
 		for method, op := range item.Operations() {
 			route := listed{method: method, pattern: short.Replace(path)}
 			for _, p := range append(item.Parameters[:len(item.Parameters):len(item.Parameters)], op.Parameters...) {

@@ -11,7 +11,6 @@ import (
 	"dms/tenancy/base/seal"
 
 	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v3"
 )
 
 func allRoutes(t *testing.T) []middleware.Route {
@@ -68,30 +67,13 @@ func TestEveryRouteHasOneAccessRule(t *testing.T) {
 }
 
 func TestRoutesMatchOpenAPI(t *testing.T) {
-	var doc struct {
-		Servers []struct{ URL string }
-		Paths   map[string]map[string]yaml.Node
-	}
-	if err := yaml.Unmarshal(openAPI, &doc); err != nil {
+	names, err := operationNames()
+	if err != nil {
 		t.Fatal(err)
 	}
-	// Parameters have longer names in the OpenAPI document.
-	names := strings.NewReplacer("{project_id}", "{project}", "{queue_id}", "{queue}", "{group_id}", "{group}", "{access_key_id}", "{access_key}", "{alarm_id}", "{alarm}", "{job_id}", "{job}")
 	described := make(map[string]bool)
-	for path, item := range doc.Paths {
-		for method := range item {
-			switch method {
-			case "parameters", "servers":
-				continue
-			}
-			for _, server := range doc.Servers {
-				prefix := server.URL
-				if _, own := item["servers"]; own {
-					prefix = ""
-				}
-				described[strings.ToUpper(method)+" "+prefix+names.Replace(path)] = true
-			}
-		}
+	for route := range names {
+		described[route] = true
 	}
 	served := make(map[string]bool)
 	for _, rt := range allRoutes(t) {

@@ -87,7 +87,7 @@ func newGate(a twoAPIs) *gate {
 	a.check(err)
 	for template, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {
-			g.routes[op.OperationID] = [2]string{method, strings.TrimSuffix(openapitest.Servers(doc, item)[0].URL, "/") + template}
+			g.routes[op.OperationID] = [2]string{method, openapitest.FullPath(doc, template)}
 		}
 	}
 	validating, err := openapitest.NewTransport(a.rest.Client.Transport)

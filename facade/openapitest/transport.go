@@ -50,16 +50,7 @@ func NewTransport(base http.RoundTripper) (*Transport, error) {
 }
 
 // Document returns the validated description, which callers must not modify. It is read once: that takes 1 s with the race detector.
-var Document = sync.OnceValues(func() (*openapi3.T, error) {
-	doc, err := openapi3.NewLoader().LoadFromData(facade.OpenAPI())
-	if err != nil {
-		return nil, fmt.Errorf("read the API description: %w", err)
-	}
-	if err := doc.Validate(context.Background()); err != nil {
-		return nil, fmt.Errorf("the API description is not valid: %w", err)
-	}
-	return doc, nil
-})
+var Document = sync.OnceValues(func() (*openapi3.T, error) { return Load(context.Background(), facade.OpenAPI()) })
 
 // RoundTrip implements http.RoundTripper. The body of the response has been read to its end when it returns.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {

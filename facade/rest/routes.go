@@ -26,15 +26,15 @@ const (
 	del   = http.MethodDelete
 )
 
-// Versions returns the path prefixes of the original API. All serve the same operations. Newer operations are below /v2 only.
-func Versions() []string { return []string{"/v1", "/v1.0", "/v2"} }
+// versions returns the path prefixes of the original API. All serve the same operations. Newer operations are below /v2 only.
+func versions() []string { return []string{"/v1", "/v1.0", "/v2"} }
 
 // Routes returns the routes that act on one project.
 func (a *Adapter) Routes() []middleware.Route {
 	var versioned []middleware.Route
 	for _, rt := range a.versionedRoutes() {
 		pattern := rt.Pattern
-		for _, version := range Versions() {
+		for _, version := range versions() {
 			rt.Pattern = version + pattern
 			versioned = append(versioned, rt)
 		}
@@ -42,7 +42,7 @@ func (a *Adapter) Routes() []middleware.Route {
 	return append(versioned, a.v2Routes()...)
 }
 
-// versionedRoutes are served below every prefix of Versions.
+// versionedRoutes are served below every prefix of versions.
 func (a *Adapter) versionedRoutes() []middleware.Route {
 	const (
 		queue = "/{project}/queues/{queue}"

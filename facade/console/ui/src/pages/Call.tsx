@@ -34,7 +34,7 @@ export function Call({ operation: o, document }: Props) {
 }
 
 /** The code and the session of the console are for a project or for the operator. */
-const within = /^(\/v2)?\/\{project_id\}|^\/admin\//;
+const within = /^\/v2\/\{project_id\}|^\/admin\//;
 
 function Details({ operation: o, document }: Props) {
   const t = useT();

@@ -10,7 +10,7 @@ test('every operation of the document is found, with its words', () => {
   const found = document.operations;
   expect(found.length).toBe(yaml.match(/^ {6}operationId: /gm)!.length);
   for (const o of found) expect(o.id && o.summary && o.tag && o.answers.length > 0, o.id).toBeTruthy();
-  expect(find('createQueue')).toMatchObject({ method: 'POST', path: '/{project_id}/queues', summary: 'Create a queue', tag: 'queues' });
+  expect(find('createQueue')).toMatchObject({ method: 'POST', path: '/v2/{project_id}/queues', summary: 'Create a queue', tag: 'queues' });
 });
 
 test('parameters, bodies and answers are there, whatever they refer to', () => {

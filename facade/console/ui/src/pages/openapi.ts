@@ -47,7 +47,6 @@ interface Call {
 }
 
 interface Item {
-  servers?: unknown[];
   parameters?: Parameter[];
 }
 
