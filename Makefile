@@ -105,7 +105,7 @@ test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p $$((($(P) + 1) / 2)) ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
-check: lint-go ci-selftest lint-js console-test ## Run the linters and the console's unit tests
+check: lint-go ci-selftest lint-js lint-java lint-python console-test ## Run the linters and the console's unit tests
 
 .PHONY: test-race
 test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
@@ -145,7 +145,7 @@ sample-soak: tools
 	@TESTS=TestStreamsAcceptWritesSoonAfterLeaderFailure .ci/tier soak
 sample-compat: tools
 	@.ci/packages --check sample-compat
-	@TESTS='TestSQSClientsInPython TestSNSClientsInPython TestDocCommandsProduceTheDocumentedOutput' .ci/tier compat
+	@TESTS='TestSQSClientsInPython TestSNSClientsInPython TestJavaSDK2 TestDocCommandsProduceTheDocumentedOutput' .ci/tier compat
 sample-race: tools
 	@.ci/packages --check race
 	@for p in $(RACE_SAMPLE); do ls $$p/*_test.go >/dev/null; done
@@ -223,6 +223,11 @@ ci-selftest: tools
 lint-js: console
 	@.ci/lint-js
 
+.PHONY: lint-java lint-python
+lint-java lint-python:
+	@.ci/packages --check lint
+	@.ci/$@
+
 # Two parts of "make test": the model sample, and the check that the fault tests' source patches still apply.
 .PHONY: sample overlays
 sample:
@@ -279,6 +284,10 @@ bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="se
 bench-rabbitmq: tools
 	@.ci/packages --check rabbitmq
 	cd e2e && go run ./rabbitmq -only "$(ONLY)"
+
+.PHONY: bench-java
+bench-java: tools
+	cd e2e && go test -tags compat -run '^$$' -bench SDKs -benchtime 5000x -count 3 ./clients
 
 FACTOR ?= 10
 .PHONY: bench-features

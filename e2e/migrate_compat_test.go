@@ -3,37 +3,22 @@
 package e2e
 
 import (
-	"cmp"
 	"encoding/json"
-	"net"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
 	"testing"
 
+	"dms/e2e/thirdparty"
 	"dms/facade/service/sqsqueue"
-	"dms/tenancy/base/testkit/porttest"
 )
 
 func TestMigrationFromMoto(t *testing.T) {
 	t.Parallel()
-	bin, address := cmp.Or(os.Getenv("MOTO_PREFIX"), "/opt/dms-moto")+"/bin/", porttest.Address(t)
-	host, port, _ := net.SplitHostPort(address)
-	m := migration{from: side{Project: Project{AccessKey: "moto", SecretKey: "moto"}, endpoint: "http://" + address}, to: newSide(t, 0)}
-	python := func(program string, args ...string) *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), bin+program, args...)
-		cmd.Env = m.command().Env
-		return cmd
-	}
-	moto := python("moto_server", "-H", host, "-p", port)
-	must(0, moto.Start())(t)
-	t.Cleanup(func() { _ = moto.Wait() }) // the end of the test kills it
-	waitFor(t, func() (bool, string) {
-		c, err := net.Dial("tcp", address)
-		return err == nil && c.Close() == nil, "Moto does not listen"
-	})
-	if out, err := python("python", "python/migrate.py").CombinedOutput(); err != nil {
+	m := migration{from: side{Project: Project{AccessKey: "moto", SecretKey: "moto"}, endpoint: thirdparty.StartMoto(t)}, to: newSide(t, 0)}
+	fill := exec.CommandContext(t.Context(), thirdparty.Moto("python"), "python/migrate.py")
+	fill.Env = m.command("migrate", "definitions").Env
+	if out, err := fill.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 

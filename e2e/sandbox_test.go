@@ -3,35 +3,29 @@
 package e2e
 
 import (
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"dms/e2e/thirdparty"
 )
 
-// sandbox runs third-party clients against the shared service, without the user's AWS configuration or instance metadata.
+// sandbox runs third-party clients against the shared service.
 type sandbox struct {
 	t    *testing.T
 	home string
 	env  []string
 }
 
-// newSandbox sets no endpoint for AWS clients. Requests for hosts other than loopback end at a proxy and fail the test.
+// newSandbox sets no endpoint for AWS clients.
 func newSandbox(t *testing.T) *sandbox {
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		t.Errorf("a client tried to reach %s", r.Host)
-		w.WriteHeader(http.StatusForbidden)
-	}))
-	t.Cleanup(proxy.Close)
-	home, p := t.TempDir(), service.Env.Projects[0]
-	return &sandbox{t, home, []string{
-		"HOME=" + home, "PATH=/usr/bin:" + os.Getenv("PATH"), "http_proxy=" + proxy.URL, "https_proxy=" + proxy.URL, "no_proxy=127.0.0.1",
-		"AWS_EC2_METADATA_DISABLED=true", "AWS_PAGER=", "AWS_REGION=local-1", "AWS_DEFAULT_REGION=local-1",
+	home, env := thirdparty.Env(t)
+	p := service.Env.Projects[0]
+	return &sandbox{t, home, append(env,
 		"AWS_ACCESS_KEY_ID=" + p.AccessKey, "AWS_SECRET_ACCESS_KEY=" + p.SecretKey,
 		"DMS_ENDPOINT=" + service.Env.Endpoint, "DMS_PROJECT_ID=" + p.ID, "DMS_ACCESS_KEY=" + p.AccessKey, "DMS_SECRET_KEY=" + p.SecretKey,
-	}}
+	)}
 }
 
 // withEndpoint points AWS clients at the service.

@@ -271,6 +271,16 @@ func (c *Cluster) Replace(ctx context.Context, node int, binary string) error {
 	return err
 }
 
+// Kill ends a node with SIGKILL. Run starts it again.
+func (c *Cluster) Kill(node int) error {
+	n := c.Nodes[node]
+	if err := n.Process.Kill(); err != nil {
+		return err
+	}
+	n.Process = nil
+	return nil
+}
+
 // RestartAll ends all nodes as a power cut does, and starts them.
 func (c *Cluster) RestartAll(ctx context.Context) (time.Duration, error) {
 	if err := c.KillAll(); err != nil {
@@ -281,23 +291,20 @@ func (c *Cluster) RestartAll(ctx context.Context) (time.Duration, error) {
 
 // KillAll ends all nodes with SIGKILL.
 func (c *Cluster) KillAll() error {
-	for _, n := range c.Nodes {
-		if err := n.Process.Kill(); err != nil {
+	for node := range c.Nodes {
+		if err := c.Kill(node); err != nil {
 			return err
 		}
-		n.Process = nil
 	}
 	return nil
 }
 
 // LoseDisk kills a node and deletes its data. Run starts it again.
 func (c *Cluster) LoseDisk(node int) error {
-	n := c.Nodes[node]
-	if err := n.Process.Kill(); err != nil {
+	if err := c.Kill(node); err != nil {
 		return err
 	}
-	n.Process = nil
-	return os.RemoveAll(filepath.Join(c.folder, n.name))
+	return os.RemoveAll(filepath.Join(c.folder, c.Nodes[node].name))
 }
 
 // StopAll ends all nodes as an operator does.

@@ -1,4 +1,4 @@
-"""All actions of SQS that an SDK of 2022 knows. It speaks the older protocol. The environment says where the service is."""
+"""All actions of SQS that an SDK of 2022 knows, in either protocol. The environment says where the service is."""
 import os
 
 import boto3
@@ -58,7 +58,7 @@ assert [e['Id'] for e in sent['Successful']] == ['a', 'c'], sent
 assert [(e['Id'], e['Code'], e['SenderFault']) for e in sent['Failed']] == [('b', 'InvalidMessageContents', True)], sent
 handles = [m['ReceiptHandle'] for m in receive(url)]
 hidden = sqs.change_message_visibility_batch(QueueUrl=url, Entries=[{'Id': str(i), 'ReceiptHandle': h, 'VisibilityTimeout': 30} for i, h in enumerate(handles)])
-assert [e['Id'] for e in hidden['Successful']] == ['0', '1'] and 'Failed' not in hidden, hidden
+assert [e['Id'] for e in hidden['Successful']] == ['0', '1'] and not hidden.get('Failed'), hidden
 gone = sqs.delete_message_batch(QueueUrl=url, Entries=[{'Id': 'a', 'ReceiptHandle': handles[0]}, {'Id': 'b', 'ReceiptHandle': 'x'}])
 assert [e['Id'] for e in gone['Successful']] == ['a'] and gone['Failed'][0]['Code'] == 'ReceiptHandleIsInvalid', gone
 sqs.purge_queue(QueueUrl=url)
@@ -67,4 +67,4 @@ refused('InvalidParameterValue', 'Value 11 for parameter MaxNumberOfMessages is 
 refused('QueueAlreadyExists', 'a different value for attribute DelaySeconds', sqs.create_queue, QueueName='python', Attributes={'DelaySeconds': '1'})
 for one in url, dead:
     sqs.delete_queue(QueueUrl=one)
-    refused('AWS.SimpleQueueService.NonExistentQueue', 'The specified queue does not exist for this wsdl version.', sqs.receive_message, QueueUrl=one)
+    refused('AWS.SimpleQueueService.NonExistentQueue', 'The specified queue does not exist', sqs.receive_message, QueueUrl=one)

@@ -27,7 +27,7 @@ func markdownPages(t *testing.T, files fs.FS) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && name != "." && (d.Name() == "node_modules" || d.Name()[0] == '.'):
+		case d.IsDir() && name != "." && (d.Name() == "node_modules" || d.Name() == "target" || d.Name()[0] == '.'):
 			return fs.SkipDir
 		case path.Ext(name) != ".md":
 			return nil
