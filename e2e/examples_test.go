@@ -24,7 +24,7 @@ func TestTutorialAndExamples(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	dev := ownService(t, data)
-	for _, language := range []string{"python", "go", "javascript", "rest"} {
+	for _, language := range []string{"python", "go", "java", "javascript", "rest"} {
 		t.Run("tutorial/"+language, func(t *testing.T) {
 			t.Parallel()
 			followTutorial(newCheckout(t, data), dev.Env.Endpoint, language)

@@ -77,7 +77,8 @@ func followTutorial(c checkout, endpoint, language string) {
 		if err := errors.Join(worker.Process.Signal(stop), worker.Wait()); err != nil {
 			t.Fatalf("stop the %s: %v\n%s", step, err, output)
 		}
-		if diff := cmp.Diff(slices.Sorted(strings.Lines(want)), slices.Sorted(strings.Lines(output.String()))); diff != "" {
+		got := jvmOptionsNote.ReplaceAllString(output.String(), "")
+		if diff := cmp.Diff(slices.Sorted(strings.Lines(want)), slices.Sorted(strings.Lines(got))); diff != "" {
 			t.Fatalf("output of the %s (-page +program):\n%s", step, diff)
 		}
 	}
@@ -93,18 +94,21 @@ func followTutorial(c checkout, endpoint, language string) {
 		t.Error("the worker never extended a visibility timeout")
 	}
 	got := cli(`dms api GET "/queues/$(dms queue show ` + queue + `.fifo -o json | jq -r .id)/groups?include_outcomes=true" |
-		jq -c '.groups[].outcomes | {backlog, acknowledged, dead_lettered}'`)
-	if want := `{"backlog":0,"acknowledged":3,"dead_lettered":1}` + "\n"; got != want {
+		jq -c '.groups[].outcomes | {backlog, acknowledged, dead_lettered, redriven: .redriven.acknowledged}'`)
+	if want := `{"backlog":0,"acknowledged":2,"dead_lettered":1,"redriven":1}` + "\n"; got != want {
 		t.Errorf("the outcomes are %s, want %s", got, want)
 	}
 }
 
+// The JVM announces the options that the sandbox sets.
+var jvmOptionsNote = regexp.MustCompile(`NOTE: Picked up JDK_JAVA_OPTIONS.*\n`)
+
 // installTutorialSDK provides the language's SDK from the dependencies of the other client tests.
 func installTutorialSDK(c checkout, language string) {
 	switch language {
-	case "go":
-		// The build runs outside the sandbox, because it needs the Go caches.
-		build := exec.CommandContext(c.t.Context(), "sh", "-euc", markedBlock(c.t, "docs/tutorial/languages.md", "run: build"))
+	case "go", "java":
+		// The build runs outside the sandbox, because it needs the caches of Go or Maven.
+		build := exec.CommandContext(c.t.Context(), "sh", "-euc", markedBlock(c.t, "docs/tutorial/languages.md", "run: build "+language))
 		build.Dir = c.home
 		if out, err := build.CombinedOutput(); err != nil {
 			c.t.Fatalf("build the tutorial: %v\n%s", err, out)

@@ -77,9 +77,10 @@ func TestCodeCheckFindsMistakes(t *testing.T) {
 func TestTutorialUsesThePinnedSDKs(t *testing.T) {
 	t.Parallel()
 	files := os.DirFS(moduleRoot(t))
-	dependency := regexp.MustCompile(`github\.com/\S+ v\S+|"@\S+": "\S+"`)
+	dependency := regexp.MustCompile(`github\.com/\S+ v\S+|"@\S+": "\S+"|<sdk2.version>\S+`)
 	for tutorial, tests := range map[string]string{
 		"deploy/examples/tutorial/go/go.mod":               "e2e/goclients/go.mod",
+		"deploy/examples/tutorial/java/pom.xml":            "e2e/java/pom.xml",
 		"deploy/examples/tutorial/javascript/package.json": "e2e/javascript/package.json",
 	} {
 		used, err := fs.ReadFile(files, tutorial)
