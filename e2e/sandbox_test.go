@@ -23,8 +23,8 @@ func newSandbox(t *testing.T) *sandbox {
 	home, env := thirdparty.Env(t)
 	p := service.Env.Projects[0]
 	return &sandbox{t, home, append(env,
-		"AWS_ACCESS_KEY_ID=" + p.AccessKey, "AWS_SECRET_ACCESS_KEY=" + p.SecretKey,
-		"DMS_ENDPOINT=" + service.Env.Endpoint, "DMS_PROJECT_ID=" + p.ID, "DMS_ACCESS_KEY=" + p.AccessKey, "DMS_SECRET_KEY=" + p.SecretKey,
+		"AWS_ACCESS_KEY_ID="+p.AccessKey, "AWS_SECRET_ACCESS_KEY="+p.SecretKey,
+		"DMS_ENDPOINT="+service.Env.Endpoint, "DMS_PROJECT_ID="+p.ID, "DMS_ACCESS_KEY="+p.AccessKey, "DMS_SECRET_KEY="+p.SecretKey,
 	)}
 }
 
