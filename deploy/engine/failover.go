@@ -54,11 +54,6 @@ func (m *Server) runFailover(ctx context.Context) {
 	for began, pause := time.Now(), urgentEvery; tick.Sleep(ctx, pause); {
 		now := time.Now()
 		connected := routes.members(now)
-		if start != nil && start.detected {
-			p.coldVoters = m.voters
-		} else if len(p.paced) == 0 {
-			p.coldVoters = nil
-		}
 		p.poll(ctx, now, connected, time.Duration(m.delay.Load()))
 		m.paced.Store(int64(len(p.paced)))
 		m.electing.Store(p.recovering(now))

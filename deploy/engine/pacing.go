@@ -54,8 +54,6 @@ type pacer struct {
 	list      func(followers bool) []string
 	open      func(group string) (pacedNode, bool)
 	requested func(group string) bool // reports whether a client is waiting for the Raft group's stream
-	// coldVoters is coldStart.voters from a cold start until its elections are over, and otherwise nil.
-	coldVoters func(group string) int
 
 	surveyed time.Time
 	suspects map[string]bool // Raft groups that had no leader at the last check, and are not rate-limited yet
@@ -73,7 +71,6 @@ type pacedGroup struct {
 	seen         bool
 	term         uint64
 	quorum       bool // true if a majority of the Raft group's servers is connected
-	contested    bool // true once an election has begun since the group is paced
 	firstChoice  bool // true if this server is the first of the Raft group to start an election
 	due          time.Time
 	campaignedAt time.Time
@@ -110,7 +107,7 @@ func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay t
 		g := p.queue[0]
 		p.queue = p.queue[1:]
 		if view, ok := g.node.view(); ok && view.leader == "" && view.term == g.term && g.node.campaign(view) {
-			g.campaignedAt, g.due, g.contested = now, now.Add(g.wait(slack)), true
+			g.campaignedAt, g.due = now, now.Add(g.wait(slack))
 			p.running = append(p.running, g)
 		}
 	}
@@ -165,9 +162,6 @@ func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 		default:
 			g.update(now, view, connected, slack)
 			g.node.postpone(view, timeout)
-			if p.needsNoWait(g, view, routes) {
-				g.due = now
-			}
 			if len(routes) > 0 && !now.Before(g.due) {
 				p.enqueue(g)
 			}
@@ -177,11 +171,6 @@ func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 		}
 	}
 	slices.SortFunc(p.queue, func(a, b *pacedGroup) int { return a.order.Compare(b.order) })
-}
-
-// needsNoWait reports whether a cold start has left the group without a leader to wait for, and its peers would receive a vote request.
-func (p *pacer) needsNoWait(g *pacedGroup, view raftView, routes []route) bool {
-	return p.coldVoters != nil && g.firstChoice && !g.contested && view.role == server.Follower && p.coldVoters(g.name) >= min(replicas, 1+len(routes))
 }
 
 func (p *pacer) enqueue(g *pacedGroup) {
@@ -212,7 +201,7 @@ func (g *pacedGroup) update(now time.Time, view raftView, connected []string, sl
 	if g.seen && !moved && quorum == g.quorum {
 		return
 	}
-	g.seen, g.term, g.quorum, g.contested = true, view.term, quorum, g.contested || moved
+	g.seen, g.term, g.quorum = true, view.term, quorum
 	g.firstChoice = quorum && connected[0] == slices.MinFunc(reachable, func(a, b string) int { return cmp.Compare(rank(g.name, a), rank(g.name, b)) })
 	g.due = now.Add(g.wait(slack))
 	if quorum && moved && view.denied() {

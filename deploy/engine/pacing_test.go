@@ -116,30 +116,6 @@ func TestManyElectionsRunAFewAtATime(t *testing.T) {
 	}
 }
 
-func TestAfterAColdStartPacedGroupsWaitOnlyForTheirVoters(t *testing.T) {
-	e := newPacerSimulation(1000, routeToB)
-	voters := 1
-	e.coldVoters = func(string) int { return voters }
-	if e.run(t, 3*surveyEvery/2); e.campaigns > 0 {
-		t.Errorf("%d campaigns before the peer has opened the groups", e.campaigns)
-	}
-	voters = 2
-	e.run(t, surveyEvery/2+routesEvery)
-	early := len(e.queue) + len(e.running)
-	first := 0
-	for _, g := range e.paced {
-		if g.firstChoice {
-			first++
-		}
-	}
-	if first == 0 || early != first {
-		t.Errorf("%d elections are due, want the %d in which this server is the first choice", early, first)
-	}
-	if e.run(t, 30*time.Second); e.led() != len(e.nodes) || e.campaigns != len(e.nodes) || e.peak > maxPaced {
-		t.Errorf("%d groups have a leader after %d campaigns, up to %d at once", e.led(), e.campaigns, e.peak)
-	}
-}
-
 func TestWritesSlowerThanTheTimeoutDoNotRepeatCampaigns(t *testing.T) {
 	const groups = 1000
 	e := newPacerSimulation(groups)
