@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"net/http"
-	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -52,7 +51,7 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 	if len(sent) != len(req.messages) {
 		return errcode.Wrap(errcode.Internal, errors.New("result count does not match message count"))
 	}
-	_ = middleware.WriteJSON(c.Writer, http.StatusCreated, encodeSendResult(sent, req.returnIDs))
+	_ = middleware.WriteJSON(c.Writer, http.StatusCreated, unescapedJSON(newSendResult(sent, req.returnIDs)))
 	return nil
 }
 
@@ -70,22 +69,6 @@ func (a *Adapter) checkForSQS(c *middleware.Call, req sendRequest) error {
 		return errcode.Errorf(errcode.BadFields, "SQS queues and topics do not accept this attribute: %.400s", invalid.Message)
 	}
 	return errcode.Errorf(errcode.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", req.emptyBody)
-}
-
-// storedResult is the element of a response for a stored message without its ID.
-var storedResult = unescapedJSON(api.Sent{})
-
-// encodeSendResult avoids reflection for the usual response, in which all elements are the same.
-func encodeSendResult(sent []domain.Sent, ids bool) []byte {
-	if ids || len(sent) == 0 || slices.ContainsFunc(sent, func(s domain.Sent) bool { return s.Err != nil }) {
-		return unescapedJSON(newSendResult(sent, ids))
-	}
-	const start, end = `{"messages":[`, `]}`
-	text := append(make([]byte, 0, len(start)+len(sent)*(len(storedResult)+1)+len(end)), start...)
-	for range sent {
-		text = append(append(text, storedResult...), ',')
-	}
-	return append(text[:len(text)-1], end...)
 }
 
 // newSendResult has one element for each message, in order.
