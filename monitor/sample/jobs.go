@@ -11,7 +11,7 @@ import (
 const (
 	// minPatience is how long any consumer may hold a message before it counts as hung.
 	minPatience = 3 * time.Minute
-	// jobMemory is how long a job's duration counts. It then halves, so that one exception does not hide hung consumers for ever.
+	// jobMemory is how long a job's duration counts. It then halves, so that one exception does not hide hung consumers forever.
 	jobMemory = 8 * 24 * time.Hour
 )
 
