@@ -774,6 +774,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/IncludeStorage'
         - $ref: '#/components/parameters/IncludeTopics'
+        - $ref: '#/components/parameters/IncludeLimits'
+        - $ref: '#/components/parameters/IncludeRates'
       responses:
         "200":
           description: The quotas.
@@ -811,6 +813,8 @@ paths:
       parameters:
         - $ref: '#/components/parameters/IncludeStorage'
         - $ref: '#/components/parameters/IncludeTopics'
+        - $ref: '#/components/parameters/IncludeLimits'
+        - $ref: '#/components/parameters/IncludeRates'
       responses:
         "200":
           description: The quotas.
@@ -1901,6 +1905,7 @@ paths:
       description: Changes made through another node appear within seconds.
       parameters:
         - $ref: '#/components/parameters/IncludeUsage'
+        - $ref: '#/components/parameters/IncludeHealth'
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
       responses:
@@ -1984,6 +1989,7 @@ paths:
       summary: Show a project
       parameters:
         - $ref: '#/components/parameters/IncludeUsage'
+        - $ref: '#/components/parameters/IncludeHealth'
       responses:
         "200":
           description: The project.
@@ -2155,6 +2161,40 @@ paths:
         "429": {$ref: '#/components/responses/Problem'}
         "500": {$ref: '#/components/responses/Problem'}
         "503": {$ref: '#/components/responses/Problem'}
+  /admin/v1/health:
+    get:
+      operationId: showServiceHealth
+      tags: [operators]
+      summary: List what needs attention in all projects
+      description: |
+        The report comes from the latest sample, and from each node's count of requests. It has names, counts and states, and
+        no message, failure reason, URL or secret. The response is 503 while no node has a recent sample.
+      responses:
+        "200":
+          description: The problems, worst first.
+          headers:
+            X-Request-Id:
+              $ref: '#/components/headers/RequestID'
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ServiceHealth'
+        "400":
+          $ref: '#/components/responses/Problem'
+        "401":
+          $ref: '#/components/responses/Problem'
+        "403":
+          $ref: '#/components/responses/Problem'
+        "404":
+          $ref: '#/components/responses/Problem'
+        "415":
+          $ref: '#/components/responses/Problem'
+        "429":
+          $ref: '#/components/responses/Problem'
+        "500":
+          $ref: '#/components/responses/Problem'
+        "503":
+          $ref: '#/components/responses/Problem'
   /admin/v1/cluster:
     get:
       operationId: showCluster
@@ -4347,6 +4387,21 @@ components:
       in: query
       description: Also return the limits on topics and subscriptions, and the number of topics.
       schema: {type: boolean, default: false}
+    IncludeLimits:
+      name: include_limits
+      in: query
+      description: Also return the alarm quota, the number of alarms, and the limits on sends, delays and groups.
+      schema: {type: boolean, default: false}
+    IncludeRates:
+      name: include_rates
+      in: query
+      description: Also return the rate quotas, and the project's traffic and rejections on all nodes.
+      schema: {type: boolean, default: false}
+    IncludeHealth:
+      name: include_health
+      in: query
+      description: Also return each project's traffic and, from the latest sample, its health.
+      schema: {type: boolean, default: false}
     IncludeUsage:
       name: include_usage
       in: query
@@ -4766,6 +4821,18 @@ components:
         topics: {type: integer, minimum: 0, maximum: 5000}
         subscriptions_per_topic: {type: integer, minimum: 0, maximum: 200, description: Also limits the groups with a target of each queue.}
         alarms: {type: integer, minimum: 0, maximum: 5000, description: 0 or absent if monitoring.alarms_per_project applies.}
+        requests_per_second:
+          type: integer
+          minimum: 0
+          maximum: 1000000
+          description: |
+            Requests that send or publish messages, on all nodes together; 0 or absent means no quota. Receiving and settling
+            messages is exempt. Other requests have a separate allowance of this size, but of at least 100.
+        bytes_per_second:
+          type: integer
+          format: int64
+          minimum: 0
+          description: Bytes of the requests that send or publish messages, on all nodes together; 0 or absent means no quota. Otherwise it is at least 1024.
     Project:
       type: object
       additionalProperties: false
@@ -4773,6 +4840,9 @@ components:
       properties:
         id: {type: string, pattern: '^[0-9a-f]{32}$'}
         name: {type: string}
+        account: {type: string, pattern: '^[0-9]{12}$', description: The account number that ARNs and policies use.}
+        health: {$ref: '#/components/schemas/ProjectHealth'}
+        traffic: {$ref: '#/components/schemas/Traffic'}
         limits:
           allOf:
             - $ref: '#/components/schemas/ProjectLimits'
@@ -4794,6 +4864,75 @@ components:
             stored_bytes: {type: integer, format: int64, minimum: 0}
         access_key:
           $ref: '#/components/schemas/AccessKeyWithSecret'
+    Traffic:
+      type: object
+      description: The requests of a project on all nodes. The rates are averages of the last ten seconds.
+      additionalProperties: false
+      required: [requests_per_second, sends_per_second, sent_bytes_per_second, rejected_per_second, recently_rejected, recently_rate_limited]
+      properties:
+        requests_per_second: {type: number, description: 'All requests, including rejected ones.'}
+        sends_per_second: {type: number, description: Requests that send or publish messages and were within the rate quotas.}
+        sent_bytes_per_second: {type: number, description: The bytes of those requests.}
+        rejected_per_second: {type: number, description: 'Requests rejected for a rate, concurrency or memory limit, and sends rejected for a storage limit.'}
+        recently_rejected: {type: integer, format: int64, description: Such rejections in the last 15 minutes.}
+        recently_rate_limited: {type: integer, format: int64, description: Those among them that exceeded a rate quota of the project.}
+    ProjectHealth:
+      type: object
+      description: Present with include_health, unless there is no recent sample.
+      additionalProperties: false
+      required: [health, problems, backlog, dead_letters]
+      properties:
+        health: {type: string, description: 'The `health` of the project''s worst problem, or `healthy`.'}
+        rank: {type: integer, format: int64, description: Orders projects by health. A higher number is worse; absent if healthy.}
+        problems: {type: integer, format: int64}
+        backlog: {type: integer, format: int64, description: The unsettled messages of all groups.}
+        dead_letters: {type: integer, format: int64}
+        busiest_queue: {type: string, description: 'The queue or topic with the most requests in the last minute. A topic has the prefix `topic:`.'}
+    ServiceHealth:
+      type: object
+      additionalProperties: false
+      required: [sampled_at, missing_nodes, projects, queues, total, problems, busiest]
+      properties:
+        sampled_at: {type: string, format: date-time}
+        missing_nodes: {type: integer, format: int64, description: Nodes that did not respond during the sample.}
+        projects: {type: integer, format: int64}
+        queues: {type: integer, format: int64, description: The queues and topics of all projects.}
+        total: {type: integer, format: int64, description: 'The number of problems, including those that the list omits.'}
+        problems:
+          type: array
+          description: Worst first. The list has at most 20 problems of each project, and at most 1,000 in all.
+          items: {$ref: '#/components/schemas/ServiceProblem'}
+        busiest:
+          type: array
+          description: The three projects with the most requests per second, with their traffic and health.
+          items: {$ref: '#/components/schemas/Project'}
+    ServiceProblem:
+      type: object
+      description: A problem of a project, of a queue (with `queue`), or of a consumer group or subscription (with `group`).
+      additionalProperties: false
+      required: [project_id, project_name, health, reason, backlog, in_flight_messages, dead_letters]
+      properties:
+        project_id: {type: string, pattern: '^[0-9a-f]{32}$'}
+        project_name: {type: string}
+        queue_id: {type: string}
+        queue: {type: string, description: 'The name. A topic has the prefix `topic:`.'}
+        group_id: {type: string}
+        group: {type: string, description: 'A group''s name. A subscription is `to QUEUE`, `from ACCOUNT:TOPIC`, or `subscription#` with the start of its ID.'}
+        health:
+          type: string
+          description: |
+            A group has the values of a project's own health report. A project or queue is `unavailable`, `full`, `rejecting`,
+            `frozen`, `held` or `nearly_full`. Later versions may add values.
+        reason:
+          type: string
+          description: |
+            A group has the values of `health_reason`. A project or queue has `no_leader`, `no_statistics`, `storage_quota`, `max_bytes`,
+            `rate_quota`, `node_limit`, `project_frozen` or `project_held`.
+        since: {type: string, format: date-time}
+        backlog: {type: integer, format: int64}
+        in_flight_messages: {type: integer, format: int64}
+        dead_letters: {type: integer, format: int64}
+        attempts: {type: integer, format: int64, description: The failed attempts of the message that keeps failing.}
     ProjectState:
       type: object
       additionalProperties: false
@@ -5825,6 +5964,33 @@ components:
                 quota: {type: integer, format: int64, minimum: 0}
                 used: {type: integer, format: int64, minimum: 0}
                 subscriptions_per_topic: {type: integer, format: int64, minimum: 0}
+            alarms:
+              type: object
+              description: Present with include_limits.
+              additionalProperties: false
+              required: [quota, used]
+              properties:
+                quota: {type: integer, format: int64, minimum: 0}
+                used: {type: integer, format: int64, minimum: 0}
+            limits:
+              type: object
+              description: Present with include_limits.
+              additionalProperties: false
+              required: [send_bytes, messages_per_send, delay_seconds, groups_per_queue]
+              properties:
+                send_bytes: {type: integer, format: int64, description: The largest REST send that is not a bulk send.}
+                messages_per_send: {type: integer, format: int64}
+                delay_seconds: {type: integer, format: int64, description: The longest delay of a message.}
+                groups_per_queue: {type: integer, format: int64}
+            rates:
+              type: object
+              description: Present with include_rates.
+              additionalProperties: false
+              required: [requests_per_second, bytes_per_second, traffic]
+              properties:
+                requests_per_second: {type: integer, format: int64, description: The quota on requests that send or publish messages; 0 means none.}
+                bytes_per_second: {type: integer, format: int64, description: The quota on the bytes of those requests; 0 means none.}
+                traffic: {$ref: '#/components/schemas/Traffic'}
             resources:
               type: array
               items:
@@ -6783,6 +6949,12 @@ components:
         labels: {type: array, maxItems: 3, items: {type: string}}
         state: {$ref: '#/components/schemas/MessageState'}
         leased_until: {type: string, format: date-time}
+        failures:
+          type: integer
+          format: int64
+          description: |
+            The attempts that have failed or timed out so far. A listing has them for the sources of a group, and for an SQS queue.
+            Absent if there is none.
         due: {type: string, format: date-time, description: When a delayed message becomes visible.}
         dead: {$ref: '#/components/schemas/DeadLetter'}
         body: {}
@@ -7120,6 +7292,12 @@ components:
             count: {type: integer, format: int64}
             sequence: {type: integer, format: int64, description: The message that has failed most often. Absent if all are redriven messages.}
             attempts: {type: integer, format: int64, description: The failed attempts of that message.}
+        held_since: {type: string, format: date-time, description: When the oldest message in flight was delivered. Present only with the `health_reason` `not_acknowledging`.}
+        holder:
+          description: |
+            The consumer that holds the messages of a group with `held_since`. Absent if the node that delivered them has restarted,
+            and beyond the first 32 such groups. In events, only the project's managers see its address and user agent.
+          allOf: [{$ref: '#/components/schemas/Consumer'}]
         consumed_total: {type: [integer, 'null'], format: int64, description: Messages ever settled as of the latest sample.}
         dead_letter_queue: {type: boolean, description: The backlog is the content of a dead-letter queue and is included in dead_letters.}
         has_delivery_settings: {type: boolean, description: 'The group has a target or a delivery policy, which the list of the queue''s groups shows.'}

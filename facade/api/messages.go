@@ -127,6 +127,7 @@ type MessageInfo struct {
 	MessageTags []string    `json:"labels"`
 	State       string      `json:"state,omitempty"`
 	Until       time.Time   `json:"leased_until,omitzero"`
+	Failures    int         `json:"failures,omitempty"` // in the group of the request, or in an SQS queue
 	Due         time.Time   `json:"due,omitzero"`
 	Dead        *DeadLetter `json:"dead,omitempty"`
 }
