@@ -206,6 +206,8 @@ func reaches() map[string]reach {
 		"listSharedTopics":          {},
 		"subscribeQueue":            {body: fixed(`{}`)},
 		"unsubscribeQueue":          {},
+		"shareQueue":                {body: fixed(`{"account":"111122223333","uses":["send"]}`)},
+		"unshareQueue":              {body: fixed(`{"account":"111122223333"}`)},
 	}
 }
 

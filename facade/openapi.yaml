@@ -3141,7 +3141,7 @@ paths:
     get:
       operationId: showProjectState
       tags: [queues]
-      summary: Show whether the project is frozen or held
+      summary: Show the project's account number, and whether it is frozen or held
       description: |
         This is the only operation of a project that works while it is frozen.
       responses:
@@ -3630,6 +3630,70 @@ paths:
           description: The queue is not subscribed.
           headers:
             X-Request-Id: {$ref: '#/components/headers/RequestID'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/share:
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    post:
+      operationId: shareQueue
+      tags: [queues]
+      summary: Share a queue or topic with another project
+      description: |
+        Adds one statement for each use to the access policy, and keeps all other statements. A repeated request changes nothing.
+        The uses `receive` and `subscribe` also require the consume permission.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Share'}
+      responses:
+        "200":
+          description: The result of the change.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/SharingResult'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/unshare:
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    post:
+      operationId: unshareQueue
+      tags: [queues]
+      summary: Stop sharing a queue or topic with another project
+      description: |
+        Removes the statements that `shareQueue` has added, and deletes the subscriptions in `delete_subscriptions` with their messages.
+        Other subscriptions are kept. A dry run lists them all. Statements that were written by hand are kept, and reported.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Unshare'}
+      responses:
+        "200":
+          description: The result of the change.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/SharingResult'}
         "400": {$ref: '#/components/responses/BadRequest'}
         "401": {$ref: '#/components/responses/Unauthorized'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -4938,6 +5002,7 @@ components:
       additionalProperties: false
       required: [frozen, held]
       properties:
+        account: {type: string, pattern: '^[0-9]{12}$', description: 'The account number, by which other projects share with this one.'}
         frozen: {type: boolean, description: All other operations of the project get 503 with the code DMS.10250006.}
         held: {type: boolean, description: 'The project calls no HTTP target, SNS subscription over HTTP or alarm webhook.'}
     ProjectList:
@@ -6144,6 +6209,58 @@ components:
     Role:
       type: string
       enum: [viewer, producer, consumer, manager, operator]
+    SharedUses:
+      type: array
+      maxItems: 4
+      description: A queue has `send` and `receive`. A topic has `publish` and `subscribe`.
+      items: {type: string, enum: [send, receive, publish, subscribe]}
+    Share:
+      type: object
+      additionalProperties: false
+      description: Has either `account` with `uses`, or `topic_arn`.
+      properties:
+        account: {type: string, description: The account number of the other project.}
+        uses: {$ref: '#/components/schemas/SharedUses'}
+        topic_arn: {type: string, description: A topic of another project that may deliver to this queue.}
+    Unshare:
+      type: object
+      additionalProperties: false
+      description: Has either `account` or `topic_arn`. Without `uses`, `account` means all uses and all topics of that account.
+      properties:
+        account: {type: string}
+        uses: {$ref: '#/components/schemas/SharedUses'}
+        topic_arn: {type: string}
+        dry_run: {type: boolean}
+        delete_subscriptions:
+          type: array
+          description: The IDs of the subscriptions whose deletion is confirmed, from a dry run.
+          items: {type: string}
+    SharingResult:
+      type: object
+      additionalProperties: false
+      required: [account, actions, statements, remaining_statements, subscriptions, warnings]
+      properties:
+        account: {type: string}
+        dry_run: {type: boolean}
+        actions: {type: array, items: {type: string}, description: All that the resulting policy offers to the account.}
+        statements: {type: array, items: {type: string}, description: The statements that the request adds or removes.}
+        remaining_statements:
+          type: array
+          items: {type: string}
+          description: The statements that were written by hand, and still grant access that `unshareQueue` was to end.
+        subscriptions:
+          type: array
+          description: The subscriptions that `unshareQueue` ends.
+          items:
+            type: object
+            additionalProperties: false
+            required: [id, name, messages, deleted]
+            properties:
+              id: {type: string}
+              name: {type: string, description: '`ACCOUNT:NAME` of the other project''s queue or topic.'}
+              messages: {type: integer, format: int64, description: The messages and dead letters that its deletion loses.}
+              deleted: {type: boolean, description: 'False in a dry run, and for a subscription that `delete_subscriptions` omits.'}
+        warnings: {type: array, items: {type: string}}
     QueuePermissions:
       type: object
       additionalProperties: false
@@ -6151,7 +6268,10 @@ components:
       properties:
         queue_id:
           type: string
-          description: A queue's ID, or a name prefix such as `payments*` or `topic:payments*`, which also covers later queues.
+          description: |
+            A queue's ID; a name prefix such as `payments*` or `topic:payments*`, which also covers later queues; or the ARN of another
+            project's queue or topic, which is returned without its region. Such a queue allows `observe`, `produce` and `consume`, and
+            such a topic `produce`.
         permissions:
           type: array
           minItems: 1

@@ -335,7 +335,7 @@ func (l listed) readsContents() bool { return strings.Contains(l.pattern, "/by-i
 
 // needsCluster reports whether the fakes cannot serve the route. The CLI tests or those of e2e/api cover it.
 func (l listed) needsCluster() bool {
-	return strings.HasSuffix(l.pattern, "/definitions") || strings.Contains(l.pattern, "/shared-topics")
+	return strings.HasSuffix(l.pattern, "/definitions") || strings.Contains(l.pattern, "/shared-topics") || strings.HasSuffix(l.pattern, "share")
 }
 
 // body returns a valid body for the route.

@@ -162,6 +162,11 @@ var gateCalls = []gateCall{
 	{"sns:AddPermission", 403, "TopicArn=$topic&Label=a&AWSAccountId.member.1=000000000000&ActionName.member.1=Subscribe", ""},
 	{"sns:AddPermission", 200, "TopicArn=$topic&Label=a&AWSAccountId.member.1=000000000000&ActionName.member.1=Publish", ""},
 	{"sns:RemovePermission", 200, "TopicArn=$topic&Label=a", ""},
+	{"shareQueue", 403, "", `{"account":"$partner","uses":["receive"]}`},
+	{"shareQueue", 403, "queue_id=$topicID", `{"account":"$partner","uses":["subscribe"]}`},
+	{"shareQueue", 200, "", `{"account":"$partner","uses":["send"]}`},
+	{"unshareQueue", 403, "", `{"account":"$partner","delete_subscriptions":["x"]}`},
+	{"unshareQueue", 200, "", `{"account":"$partner"}`},
 	{"sns:TagResource", 200, "ResourceArn=$topic&Tags.member.1.Key=a&Tags.member.1.Value=b", ""},
 	{"sns:UntagResource", 200, "ResourceArn=$topic&TagKeys.member.1=a", ""},
 

@@ -17,6 +17,7 @@ import (
 	"dms/deploy/node/nodetest"
 	"dms/facade/aws"
 	"dms/facade/openapitest"
+	"dms/facade/service/sqsqueue"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
@@ -71,6 +72,7 @@ func newGate(a twoAPIs) *gate {
 		"filtered":     a.addGroup(secret, `"name":"filtered","filter":"int(body) > 0"`),
 		"forwarding":   a.addGroup(secret, `"name":"forwarding","target":{"queue_id":"`+path.Base(hidden)+`"}`),
 	}
+	g.variables["partner"] = sqsqueue.Account(string(a.cluster.AccessKey(1).Project))
 	g.sendPrivate()
 	a.rest.Must(204, "POST", g.expand("/queues/$secret/groups/$workers/messages/1/dead-letter"), `{"reason":"`+contents+`"}`, nil)
 	a.body(g.expand("/queues/$secret/groups/$filtered/messages?time_wait=1"))

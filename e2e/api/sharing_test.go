@@ -61,6 +61,9 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("the subscriber recovers its dead letters", 16, 16, partners.testSharedDeadLetters)
 	run("a frozen subscriber loses nothing", 16, 16, partners.testFrozenSubscriber)
 	run("definitions subscribe from both sides", 16, 16, partners.testDefinitions)
+	run("sharing keeps other statements", 16, 16, partners.testShareKeepsOtherStatements)
+	run("sharing loses no concurrent edit", 16, 16, partners.testConcurrentShares)
+	run("unsharing ends the confirmed subscriptions", 16, 16, partners.testUnshareEndsSubscriptions)
 	run("a copy inherits no grant", 16, 16, partners.testRestore)
 }
 

@@ -100,8 +100,9 @@ type ProjectUsage struct {
 
 // ProjectState is the state of a project as its members see it.
 type ProjectState struct {
-	Frozen bool `json:"frozen"`
-	Held   bool `json:"held"`
+	Account string `json:"account,omitempty"` // servers up to 0.8.0 report none
+	Frozen  bool   `json:"frozen"`
+	Held    bool   `json:"held"`
 }
 
 // Quotas are a project's quotas and usage as its members see them.

@@ -36,6 +36,7 @@ var policyActions = map[string]policy.Action{
 	"listGroups": listSubs, "listGroupsAlias": listSubs, "listSubscriptions": listSubs,
 	"updateGroup": change, "setSubscriptionAttributes": change, "deleteGroup": remove, "unsubscribe": remove,
 	"subscribeQueue": change, "unsubscribeQueue": change,
+	"shareQueue": policy.Named("AddPermission"), "unshareQueue": policy.Named("RemovePermission"),
 	"ackMessages": policy.Settle, "ackDeadLetters": policy.Settle, "extendMessages": extend, "extendDeadLetters": extend,
 	"purgeQueue": purge, "moveGroup": {Queue: "PurgeQueue", Topic: "SetSubscriptionAttributes"}, "skipMessage": discard, "deadLetterMessage": discard,
 	"redriveDeadLetters": move, "redriveToSource": move, "locateMessage": policy.Receive,

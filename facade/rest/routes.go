@@ -136,6 +136,8 @@ func (a *Adapter) v2Routes() []middleware.Route {
 		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.locateMessage},
 		{Method: del, Pattern: queue + "/delayed/{message_id}", Needs: tenancy.Produce, Class: middleware.Acks, MaxBody: middleware.NoBody, Handler: a.cancelMessage},
 		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Handler: withBody(a.testFilter)},
+		{Method: post, Pattern: queue + "/share", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.shareQueue)},
+		{Method: post, Pattern: queue + "/unshare", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.unshareQueue)},
 		{Method: post, Pattern: queue + "/policy-test", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: withBody(a.testPolicy)},
 		{Method: post, Pattern: queue + "/purge", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.purgeQueue},
 		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.redriveDeadLetters},

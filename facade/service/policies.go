@@ -8,6 +8,7 @@ import (
 
 	"dms/facade/aws/awserr"
 	"dms/facade/middleware"
+	"dms/facade/service/snstopic"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
@@ -82,15 +83,46 @@ func (s *Service) AcceptPolicy(ctx context.Context, ref domain.QueueRef, name st
 		accounts = append(accounts, g.Account)
 	}
 	grantees, err := s.projectsOf(ctx, accounts...)
-	if action := middleware.InfoOf(ctx).Action; action == "AddPermission" || action == "RemovePermission" {
-		for _, g := range before.Grants() { // the edit of one statement must not put the others into effect
-			if g.Project == "" {
-				delete(grantees, g.Account)
-			}
-		}
+	if edit, ok := ctx.Value(statementEditKey{}).(statementEdit); ok && err == nil {
+		edit.keepBindings(before, grantees)
 	}
 	s.policySource(project, name, next).Confirm(next, grantees)
 	return err
+}
+
+// A statementEdit marks the context of a change of single statements. Unlike setting the policy, it puts only the grants of one
+// account into effect.
+type statementEdit struct{ account string }
+
+type statementEditKey struct{}
+
+// keepBindings binds the other accounts of the previous policy to the projects that they had, or to none.
+func (e statementEdit) keepBindings(before *policy.Policy, grantees map[string]tenancy.ProjectID) {
+	for _, g := range before.Grants() {
+		if g.Account != e.account && grantees[g.Account] != g.Project {
+			delete(grantees, g.Account)
+		}
+	}
+}
+
+// EditPolicy replaces the policy of the call's queue or topic with the result of edit, which is called again after a concurrent
+// change. The grants of account, which may be "", are in effect afterwards.
+func (s *Service) EditPolicy(c *middleware.Call, account string, edit func(text string) (string, error)) error {
+	q, _, err := s.Broker.SQSQueue(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	original := c.Request
+	defer func() { c.Request = original }()
+	c.Request = original.WithContext(context.WithValue(c.Context(), statementEditKey{}, statementEdit{account}))
+	change := func(attributes map[string]string) (map[string]string, error) {
+		text, err := edit(attributes[sqsqueue.Policy])
+		return map[string]string{sqsqueue.Policy: text}, err
+	}
+	if q.IsTopic() {
+		return s.UpdateTopic(c, func(t snstopic.Topic) (map[string]string, error) { return change(t.Attributes) })
+	}
+	return s.UpdateSQSQueue(c, func(a sqsqueue.Attributes) (sqsqueue.Attributes, error) { return change(a) })
 }
 
 // checkUpdate enforces the policy on a manager's change of attributes, which the gate admits. Only replacing the policy is exempt.

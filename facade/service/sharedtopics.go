@@ -118,13 +118,15 @@ func (s *Service) indexOfQueue(c *middleware.Call, groups []domain.Group, name s
 	return slices.IndexFunc(groups, func(g domain.Group) bool { return g.Routing.Target != nil && g.Routing.Target.Queue == wanted })
 }
 
+var errSharedTopicDenied = errcode.Errorf(errcode.AccessDenied, `a subscription to another project's topic requires the "manage" permission on the project`)
+
 // onSharedTopic returns a copy of the call for another project's topic, with the named queue's subscription, if any, as its group.
 func (s *Service) onSharedTopic(c *middleware.Call, operation string, topic snstopic.ARN, queue string) (*middleware.Call, error) {
 	shared := *c
 	shared.Info, shared.Queue, shared.Group = new(*c.Info), domain.QueueRef{}, domain.GroupRef{}
 	switch {
 	case !c.ManagesProject():
-		return nil, errcode.Errorf(errcode.AccessDenied, `a subscription to another project's topic requires the "manage" permission on the project`)
+		return nil, errSharedTopicDenied
 	case s.OwnsAccount(c, topic.Account):
 		return nil, errcode.Errorf(errcode.BadManageBody, "topic %q belongs to this project: subscribe through the topic", topic.Topic)
 	}

@@ -74,17 +74,20 @@ func (a adapter) addTopicPermission(c *middleware.Call, in request) (any, error)
 		return nil, err
 	}
 	added := sqsqueue.Permission{Label: in.Get("Label"), Accounts: accounts, Actions: actions}
-	return nil, a.svc.UpdateTopic(c, func(t snstopic.Topic) (map[string]string, error) {
-		policy, err := sqsqueue.Attributes{sqsqueue.Policy: t.Policy(in.topic)}.AddPermission(in.topic.String(), added)
-		return map[string]string{sqsqueue.Policy: policy}, err
+	return nil, a.svc.EditPolicy(c, "", func(text string) (string, error) {
+		return orDefaultPolicy(text, in.topic).AddPermission(in.topic.String(), added)
 	})
 }
 
 func (a adapter) removeTopicPermission(c *middleware.Call, in request) (any, error) {
-	return nil, a.svc.UpdateTopic(c, func(t snstopic.Topic) (map[string]string, error) {
-		policy, err := sqsqueue.Attributes{sqsqueue.Policy: t.Policy(in.topic)}.RemovePermission(in.Get("Label"))
-		return map[string]string{sqsqueue.Policy: policy}, err
+	return nil, a.svc.EditPolicy(c, "", func(text string) (string, error) {
+		return orDefaultPolicy(text, in.topic).RemovePermission(in.Get("Label"))
 	})
+}
+
+// orDefaultPolicy returns the policy that SNS clients see for a stored one.
+func orDefaultPolicy(text string, topic snstopic.ARN) sqsqueue.Attributes {
+	return sqsqueue.Attributes{sqsqueue.Policy: cmp.Or(text, snstopic.Topic{}.Policy(topic))}
 }
 
 // tagTopic returns an empty result element, which the SDKs require of both tag changes.

@@ -184,15 +184,14 @@ func (a adapter) addQueuePermission(c *middleware.Call, in PermissionInput) (any
 	if err != nil {
 		return nil, err
 	}
-	return nil, a.svc.UpdateSQSQueue(c, func(attrs sqsqueue.Attributes) (sqsqueue.Attributes, error) {
-		policy, err := attrs.AddPermission(a.svc.QueueARN(c, q.Name), sqsqueue.Permission{Label: in.Label, Accounts: in.Accounts, Actions: in.Actions})
-		return sqsqueue.Attributes{sqsqueue.Policy: policy}, err
+	added := sqsqueue.Permission{Label: in.Label, Accounts: in.Accounts, Actions: in.Actions}
+	return nil, a.svc.EditPolicy(c, "", func(text string) (string, error) {
+		return sqsqueue.Attributes{sqsqueue.Policy: text}.AddPermission(a.svc.QueueARN(c, q.Name), added)
 	})
 }
 
 func (a adapter) removeQueuePermission(c *middleware.Call, in PermissionInput) (any, error) {
-	return nil, a.svc.UpdateSQSQueue(c, func(attrs sqsqueue.Attributes) (sqsqueue.Attributes, error) {
-		policy, err := attrs.RemovePermission(in.Label)
-		return sqsqueue.Attributes{sqsqueue.Policy: policy}, err
+	return nil, a.svc.EditPolicy(c, "", func(text string) (string, error) {
+		return sqsqueue.Attributes{sqsqueue.Policy: text}.RemovePermission(in.Label)
 	})
 }

@@ -69,6 +69,17 @@ func (p *Policy) Grants() (all []Grant) {
 	return all
 }
 
+// Granting returns the names of the Allow statements that offer one of the actions to an account, or any action if none is given.
+func (p *Policy) Granting(account string, actions ...Action) (names []string) {
+	for _, st := range p.all() {
+		wanted := len(actions) == 0 || slices.ContainsFunc(actions, func(a Action) bool { return st.actions&p.bit(a) != 0 })
+		if wanted && !st.deny && slices.Contains(st.accounts, account) && p.neverGrants(&st) == "" {
+			names = append(names, st.name)
+		}
+	}
+	return names
+}
+
 // Offers reports whether an Allow names the account of a request for its action, whether or not the grant applies or is in effect.
 func (p *Policy) Offers(r *Request) bool {
 	return slices.ContainsFunc(p.Grants(), func(g Grant) bool {

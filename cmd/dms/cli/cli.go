@@ -17,7 +17,7 @@ func Commands(move *cobra.Command) []*cobra.Command {
 	project.AddCommand(move)
 	return []*cobra.Command{
 		newLogin(), newProfile(), newStatus(), newQueue(), newGroup(), newTopic(), newPolicy(), newMessage(), newJob(), newKey(), newAlarm(), newExport(),
-		newApply(), newMigrate(), newAudit(), newQuota(), newBench(), project, newCluster(), newNode(), newToken(), newAPI(),
+		newApply(), newMigrate(), newAudit(), newQuota(), newAccount(), newBench(), project, newCluster(), newNode(), newToken(), newAPI(),
 	}
 }
 

@@ -57,9 +57,7 @@ func (s *session) setPolicy(q api.Queue, text string) error {
 	}
 	var changed api.Queue
 	err := s.Call(s.cmd.Context(), http.MethodPatch, path, api.AttributesChange{Attributes: map[string]string{sqsqueue.Policy: text}}, &changed)
-	for _, warning := range changed.Warnings {
-		s.cmd.PrintErrln("warning:", Plain(warning))
-	}
+	s.printWarnings(changed.Warnings)
 	s.reportSuspensions(changed)
 	return err
 }

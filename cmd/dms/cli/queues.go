@@ -33,7 +33,7 @@ func newQueue() *cobra.Command {
 	show := call("show QUEUE", "Show a queue's settings", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.showQueue(q.ID)
 	}), "dms queue show orders")
-	return Family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), remove)
+	return Family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newShareQueue(), newUnshareQueue(), newPurge(), remove)
 }
 
 // withPrefix returns the queues whose names have a prefix, sorted by name. Only a prefix with "topic:" selects such names.

@@ -41,7 +41,7 @@ func newTopic() *cobra.Command {
 	}), "dms topic delete events")
 	Destructive(remove)
 	cmd := Family("topic", "Manage topics and subscriptions, and publish messages", list, show, newCreateTopic(), newSubscribe(),
-		newSubscriptions(), newSharedTopics(), newTopicFilter(), newTopicTest(), newPublish(), newUnsubscribe(), remove)
+		newSubscriptions(), newSharedTopics(), newTopicFilter(), newTopicTest(), newPublish(), newUnsubscribe(), newShareTopic(), newUnshareTopic(), remove)
 	cmd.Long = `Manage topics and subscriptions, and publish messages. SNS clients see the same topics.
 The queue, group and message commands accept a topic as topic:NAME, and a subscription's
 endpoint as the name of a group.`

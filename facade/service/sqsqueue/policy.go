@@ -44,6 +44,7 @@ type statement struct {
 	Principal any    `json:"Principal"`
 	Action    any    `json:"Action"`
 	Resource  any    `json:"Resource"`
+	Condition any    `json:"Condition,omitempty"`
 }
 
 const maxActions = 7
