@@ -17,7 +17,9 @@ import (
 	"dms/facade/openapitest"
 	"dms/facade/ports"
 	"dms/mapping/domain"
+	"dms/monitor/overview"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -28,6 +30,14 @@ type figures struct {
 	mu     sync.Mutex
 	queues []domain.QueueStats
 	err    error
+}
+
+func (f *figures) Overview(context.Context) (overview.Report, error) {
+	return overview.Report{At: time.Now()}, nil
+}
+
+func (f *figures) ProjectTraffic(context.Context, tenancy.ProjectID) (map[tenancy.ProjectID]ratelimit.Traffic, error) {
+	return nil, nil
 }
 
 func (f *figures) Stats(context.Context, tenancy.ProjectID) ([]domain.QueueStats, error) {

@@ -4991,7 +4991,7 @@ components:
           type: string
           description: |
             A group has the values of `health_reason`. A project or queue has `no_leader`, `no_statistics`, `storage_quota`, `max_bytes`,
-            `rate_quota`, `node_limit`, `project_frozen` or `project_held`.
+            `rate_quota`, `other_limit`, `project_frozen` or `project_held`.
         since: {type: string, format: date-time}
         backlog: {type: integer, format: int64}
         in_flight_messages: {type: integer, format: int64}

@@ -49,6 +49,7 @@ func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *
 	}
 	_, held := f.s.b.Host.Projects.Suspended(f.s.store.ID)
 	out.HasTarget, out.HTTPTarget = true, t.IsHTTP()
+	out.Subscription, out.TargetQueue = t.IsSubscription(), t.Queue.Name
 	out.Unconfirmed, out.Held, out.FailingSince = t.Unconfirmed(), held && t.IsHTTP(), timeOrZero(a.FailingSince)
 	var status domain.TargetStatus
 	f.s.recordMissingSecrets(t, &status)

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/domain"
 	"dms/monitor/leader"
 	"dms/monitor/sample"
+	"dms/tenancy"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -76,8 +77,8 @@ func instrumentOf(m sample.Metric) (name, unit string) {
 }
 
 // Watch exports the metrics of queues, groups, sampling and alarm evaluation, only on the monitoring leader, so none occurs twice. Above
-// the series limit, it exports the queues and groups with the most messages.
-func (t *Telemetry) Watch(w Watched) error {
+// the series limit, it exports the queues and groups with the most messages. account returns a project's account number.
+func (t *Telemetry) Watch(w Watched, account func(tenancy.ProjectID) string) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}
 	stats := make(map[sample.Level][]metric.Int64Observable)
 	for _, m := range sample.All() {
@@ -94,6 +95,8 @@ func (t *Telemetry) Watch(w Watched) error {
 	quota := i.gauge("dms.project.quota", "By", "Storage quota of the project.")
 	queues := i.gauge("dms.project.queues", "", "Number of queues in the project.")
 	maxQueues := i.gauge("dms.project.queues.limit", "", "Queue quota of the project.")
+	projectInfo := i.gauge("dms.project.info", "", "Always 1. The labels have the project's name and account number.")
+	groupInfo := i.gauge("dms.group.info", "", `Always 1. The label name is PROJECT/QUEUE/GROUP with names instead of IDs, such as "shop/topic:events/to billing".`)
 	firing := i.gauge("dms.alarm.firing", "", "Queues and groups with a firing alarm.")
 	watching := i.gauge("dms.monitor.watching", "", "1 on the monitoring leader, which samples metrics and evaluates alarms; 0 on other nodes.")
 	missing := i.gauge("dms.monitor.nodes.missing", "", "Nodes that did not respond during the latest sample.")
@@ -118,13 +121,19 @@ func (t *Telemetry) Watch(w Watched) error {
 		o.ObserveFloat64(took, latest.Took.Seconds())
 		o.ObserveFloat64(at, float64(latest.At.UnixMilli())/1000)
 		kept := make(map[domain.QueueID]time.Duration)
+		names := make(map[sample.SeriesKey]string)
 		for _, p := range latest.Projects {
+			o.ObserveInt64(projectInfo, 1, metric.WithAttributes(
+				attribute.String("project", string(p.ID)), attribute.String("name", p.Label()), attribute.String("account", account(p.ID))))
 			if p.Err != nil {
 				continue
 			}
 			count := 0 // without topics, which have their own limit
 			for _, q := range p.Queues {
 				kept[q.Ref.Queue] = q.Retention
+				for _, g := range q.Groups {
+					names[sample.SeriesKey{Project: p.ID, Queue: q.Ref.Queue, Group: g.ID}] = p.Label() + "/" + q.Name + "/" + g.Label()
+				}
 				if !q.Missing && !(domain.NewQueue{Name: q.Name}).IsTopic() {
 					count++
 				}
@@ -145,6 +154,10 @@ func (t *Telemetry) Watch(w Watched) error {
 				attrs := metric.WithAttributeSet(r.attributes())
 				if d := kept[r.Queue]; level == sample.Queue && d > 0 {
 					o.ObserveInt64(retention, int64(d.Seconds()), attrs)
+				}
+				if level == sample.Group {
+					name := names[sample.SeriesKey{Project: tenancy.ProjectID(r.project), Queue: r.Queue, Group: r.Group}]
+					o.ObserveInt64(groupInfo, 1, attrs, metric.WithAttributes(attribute.String("name", name)))
 				}
 				for place, instrument := range stats[level] {
 					if v, ok := r.Value(place); ok {

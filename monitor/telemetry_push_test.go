@@ -106,6 +106,8 @@ type seen struct{ latest *leader.Latest }
 func (s *seen) Latest() *leader.Latest      { return s.latest }
 func (s *seen) Deliveries() (a, f, g int64) { return 4, 3, 2 }
 func (s *seen) LostPasses() int64           { return 1 }
+func accountOf(tenancy.ProjectID) string { return "123456789012" }
+
 func watching(groups int) *seen {
 	f := sample.Frame{Project: project, At: time.Unix(1_800_000_000, 0)}
 	for i := range groups {
@@ -128,7 +130,7 @@ func watching(groups int) *seen {
 func TestFiguresAreExportedAndMissingOnesLeftOut(t *testing.T) {
 	tel := start(t, "n1")
 	w := watching(2)
-	if err := tel.Watch(w); err != nil {
+	if err := tel.Watch(w, accountOf); err != nil {
 		t.Fatal(err)
 	}
 	text := scrape(t, tel)
@@ -141,7 +143,7 @@ func TestFiguresAreExportedAndMissingOnesLeftOut(t *testing.T) {
 	if strings.Contains(text, "dms_group_time_to_drain_seconds{") {
 		t.Error("a figure that is missing is exported")
 	}
-	if strings.Contains(text, `"unknown"`) {
+	if strings.Count(text, `project="unknown"`) != 1 {
 		t.Error("a project of which nothing is known is exported")
 	}
 	for sampleLine, want := range map[string]string{
@@ -165,7 +167,7 @@ func TestTheNumberOfSeriesIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := tel.Watch(watching(30)); err != nil {
+	if err := tel.Watch(watching(30), accountOf); err != nil {
 		t.Fatal(err)
 	}
 	m := meterOf(t, tel, new(sample.Traffic))

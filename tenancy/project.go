@@ -1,6 +1,7 @@
 package tenancy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -43,6 +44,9 @@ type Project struct {
 	Move MoveState
 }
 
+// Label returns the project's name, or its ID if it has none.
+func (p Project) Label() string { return cmp.Or(p.Name, string(p.ID)) }
+
 // MoveState is the role of a frozen project in a move between clusters.
 type MoveState string
 
@@ -61,7 +65,17 @@ type Limits struct {
 	Topics                OptionalLimit // see TopicLimit
 	SubscriptionsPerTopic OptionalLimit // see SubscriptionLimit
 	Alarms                int           // up to MaxQueues; 0 leaves the limit to the node's configuration
+
+	// The rate quotas limit the project's sends on all nodes together. 0 means no quota.
+	RequestsPerSecond int
+	BytesPerSecond    int64
 }
+
+// The ranges of the rate quotas.
+const (
+	maxRequestsPerSecond = 1_000_000
+	minBytesPerSecond    = 1 << 10
+)
 
 // MaxQueues is the highest queue limit of a project.
 const MaxQueues = 5000
@@ -95,6 +109,10 @@ func (l Limits) Validate() error {
 		return fmt.Errorf("limit of groups per queue is %d, expected 1 to 100", l.GroupsPerQueue)
 	case l.Alarms < 0 || l.Alarms > MaxQueues:
 		return fmt.Errorf("the alarm limit is %d, expected 1 to %d, or 0 for the default", l.Alarms, MaxQueues)
+	case l.RequestsPerSecond < 0 || l.RequestsPerSecond > maxRequestsPerSecond:
+		return fmt.Errorf("the quota of requests per second is %d, expected 1 to %d, or 0 for none", l.RequestsPerSecond, maxRequestsPerSecond)
+	case l.BytesPerSecond != 0 && l.BytesPerSecond < minBytesPerSecond:
+		return fmt.Errorf("the quota of bytes per second is %d, expected at least %d, or 0 for none", l.BytesPerSecond, minBytesPerSecond)
 	case l.StoredBytes < 1<<20:
 		return fmt.Errorf("limit of stored bytes is %d, expected at least %d", l.StoredBytes, 1<<20)
 	}

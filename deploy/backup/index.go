@@ -94,6 +94,9 @@ type Limits struct {
 	Topics                tenancy.OptionalLimit `json:"topics,omitempty"`
 	SubscriptionsPerTopic tenancy.OptionalLimit `json:"subscriptions_per_topic,omitempty"`
 	Alarms                int                   `json:"alarms,omitempty"`
+
+	RequestsPerSecond int   `json:"requests_per_second,omitempty"`
+	BytesPerSecond    int64 `json:"bytes_per_second,omitempty"`
 }
 
 type Setting struct {

@@ -83,7 +83,7 @@ func newFacade(c *core, m *monitoring, freezer *freeze.Service, web *console.Con
 			Accounts:   c.dev.accountNumbers, AnyCaller: c.dev.anyCaller, KeyIdentity: t.keyIdentity,
 		},
 		Config: middleware.Config{
-			Limits: requestLimits(c.config), Proxies: api.TrustedProxies,
+			Limits: requestLimits(c.config), Quotas: q.stats.Quotas, Proxies: api.TrustedProxies,
 			Memory: c.memory.ledger, CheckDisks: m.cluster.CheckDisks, AdmitSend: c.memory.admitSend,
 			Observe: observe(requests, c.api.tls != nil), Denied: denied, Requests: accessLog,
 		},

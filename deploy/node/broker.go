@@ -18,6 +18,7 @@ import (
 	"dms/monitor/sample"
 	"dms/monitor/webhook"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
@@ -54,7 +55,7 @@ func startQueues(s *sequence, h *host, plane *controlPlane, t *tenants, peerConn
 	traffic := new(sample.Traffic)
 	queueStats := &stats.Queues{
 		Nodes: plane.nodes, Servers: h.storage, Accounts: plane.accounts, Projects: t.registry,
-		Traffic: traffic, CatchingUp: h.status.catchingUp.Load,
+		Traffic: traffic, Quotas: new(ratelimit.Quotas), CatchingUp: h.status.catchingUp.Load,
 	}
 	usage := &space.Usage{Servers: h.storage, Disks: h.disks, Accounts: plane.accounts, Nodes: plane.nodes, Limit: plane.maxStore}
 	hibernator := &maintenance.Hibernator{

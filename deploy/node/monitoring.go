@@ -13,6 +13,7 @@ import (
 	"dms/deploy/repair"
 	"dms/deploy/stats"
 	"dms/facade"
+	"dms/facade/service/sqsqueue"
 	"dms/monitor"
 	"dms/monitor/history"
 	"dms/monitor/leader"
@@ -32,6 +33,10 @@ func startMonitoring(ctx context.Context, s *sequence, c *core) (*monitoring, er
 	}
 	past, alarms, err := startAlarms(ctx, s, c)
 	if err != nil {
+		return nil, err
+	}
+
+	if err := startRateQuotas(s, c); err != nil {
 		return nil, err
 	}
 
@@ -88,7 +93,24 @@ func startAlarms(ctx context.Context, s *sequence, c *core) (*history.History, *
 		return nil, nil, err
 	}
 	s.onStop(w.Close)
-	return past, w.Rules(), c.monitor.Watch(w)
+	if err := s.serve("overview", func() (func(), error) { return c.queues.stats.ServeOverview(w.Latest) }); err != nil {
+		return nil, nil, err
+	}
+	return past, w.Rules(), c.monitor.Watch(w, sqsqueue.Accounts(c.dev.accountNumbers).Of)
+}
+
+// startRateQuotas starts to share the projects' rate quotas with the other nodes, and to report their traffic.
+func startRateQuotas(s *sequence, c *core) error {
+	all := c.queues.stats
+	if err := s.serve("traffic", all.ServeTraffic); err != nil {
+		return err
+	}
+	if err := s.serve("demand", all.ServeDemand); err != nil {
+		return err
+	}
+	s.begin("rate quotas")
+	s.onClose(c.background.Every(stats.DivideEvery, all.DivideQuotas))
+	return c.monitor.ProjectRequests(all.Quotas)
 }
 
 func newSender(allow []string) (*webhook.Sender, error) {

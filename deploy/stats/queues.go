@@ -17,6 +17,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/panics"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/noderpc"
 )
@@ -29,6 +30,7 @@ type Queues struct {
 	Projects   *registry.Registry
 	Broker     *mapping.Broker // set after the broker is created, whose options refer to Queues
 	Traffic    *sample.Traffic
+	Quotas     *ratelimit.Quotas
 	CatchingUp func() bool // reports whether this node is still copying replicas
 
 	failed panics.Backoff // by project ID

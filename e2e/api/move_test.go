@@ -45,10 +45,12 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	move(east, west, false, "would not work at the destination") // which allows no target
 	east.awaitText("/state", `"frozen":false`)
 
+	east.admin.Must(200, "PATCH", "", `{"limits":{"requests_per_second":5000,"bytes_per_second":9000000}}`, nil)
 	east.admin.Must(200, "POST", "/freeze", "", nil)
 	move(east, west, false, "stays frozen at the source") // the freeze is the operator's
 	move(east, west, true, "")
 	west.equal("the message, with the access key of the source", west.receive("jobs").Body, "kept")
+	west.awaitText("/quotas?include_rates=true", `"requests_per_second":5000,"bytes_per_second":9000000`)
 	expectSchedule := func(queue string) {
 		t.Helper()
 		west.equal("due", west.awaitLocation(queue, scheduled, "delayed: pending").Due.Unix(), due.Unix())
@@ -56,6 +58,7 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 		west.rest.Must(204, "DELETE", queue+"/delayed/"+scheduled, "", nil)
 	}
 	folder, saved := west.backUp()
+	west.equal("the rate quota in the backup", saved.Limits.RequestsPerSecond, 5000)
 	verified, err := backup.Verify(west.Context(), folder, saved, "jobs", func(string) {})
 	west.check(err)
 	restored, err := west.backupClient().RestoreQueue(west.Context(), verified, west.project, "restored")

@@ -14,7 +14,7 @@ type gateCall struct {
 const forbiddenToScopedKeys = `createQueue createSQSQueue createTopic deleteQueues showQuotas showQuotasDMS projectTags findQueues listAudit verifyAudit
 	listAccessKeys createAccessKey showAccessKey changeAccessKey deleteAccessKey rotateAccessKey showMetrics listJobs showJob cancelJob
 	listAlarms createAlarm showAlarm replaceAlarm deleteAlarm muteAlarm testAlarm alarmHistory exportDefinitions applyDefinitions
-	listProjects createProject showProject changeProject deleteProject freezeProject unfreezeProject activateProject showCluster removeMember retireMember
+	listProjects createProject showProject changeProject deleteProject freezeProject unfreezeProject activateProject showServiceHealth showCluster removeMember retireMember
 	listServiceAudit verifyServiceAudit`
 
 // gateCalls needs a row for every other operation. An operation whose result can depend on message contents needs one for each way

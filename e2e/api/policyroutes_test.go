@@ -152,7 +152,7 @@ var deletingPolicyCalls = []policyCall{
 const withoutPolicy = `createQueue createSQSQueue createTopic listQueues listTopics showQuotas showQuotasDMS projectTags findQueues listAudit verifyAudit
 	listAccessKeys createAccessKey showAccessKey changeAccessKey deleteAccessKey rotateAccessKey showMetrics listJobs showJob
 	listAlarms createAlarm showAlarm replaceAlarm deleteAlarm muteAlarm testAlarm alarmHistory showHealth showProjectState streamEvents
-	listProjects createProject showProject changeProject deleteProject freezeProject unfreezeProject activateProject showCluster removeMember retireMember
+	listProjects createProject showProject changeProject deleteProject freezeProject unfreezeProject activateProject showServiceHealth showCluster removeMember retireMember
 	listServiceAudit verifyServiceAudit document listVersions showVersion showVersionAlias showCatalog listAuthProjects listOwnProjects listDomains listUsers
 	createToken showToken revokeToken federate federateByPost exchangeToken sts:GetCallerIdentity sts:AssumeRoleWithWebIdentity
 	sqs:CreateQueue sqs:ListQueues sns:CreateTopic sns:ListTopics sns:ListSubscriptions sns:ConfirmSubscription`

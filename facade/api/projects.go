@@ -5,6 +5,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/ratelimit"
 )
 
 // KeyChange is the request to create or update an access key. Roles replace queue permissions, and vice versa.
@@ -38,6 +39,8 @@ type LimitsChange struct {
 	Topics                *int   `json:"topics,omitzero"`
 	SubscriptionsPerTopic *int   `json:"subscriptions_per_topic,omitzero"`
 	Alarms                *int   `json:"alarms,omitzero"`
+	RequestsPerSecond     *int   `json:"requests_per_second,omitzero"`
+	BytesPerSecond        *int64 `json:"bytes_per_second,omitzero"`
 }
 
 type AccessKeyList struct {
@@ -73,14 +76,17 @@ type ProjectList struct {
 
 // Project is a project as operators see it.
 type Project struct {
-	ID        tenancy.ProjectID `json:"id"`
-	Name      string            `json:"name"`
-	Limits    ProjectLimits     `json:"limits"`
-	Frozen    bool              `json:"frozen,omitempty"`
-	Held      bool              `json:"held,omitempty"`
-	Move      tenancy.MoveState `json:"move,omitempty"`
-	Usage     *ProjectUsage     `json:"usage,omitempty"`
-	AccessKey *AccessKey        `json:"access_key,omitempty"` // only when the project is created
+	ID        tenancy.ProjectID  `json:"id"`
+	Name      string             `json:"name"`
+	Account   string             `json:"account"`
+	Limits    ProjectLimits      `json:"limits"`
+	Frozen    bool               `json:"frozen,omitempty"`
+	Held      bool               `json:"held,omitempty"`
+	Move      tenancy.MoveState  `json:"move,omitempty"`
+	Usage     *ProjectUsage      `json:"usage,omitempty"`
+	Health    *ProjectHealth     `json:"health,omitempty"`
+	Traffic   *ratelimit.Traffic `json:"traffic,omitempty"`
+	AccessKey *AccessKey         `json:"access_key,omitempty"` // only when the project is created
 }
 
 type ProjectLimits struct {
@@ -90,6 +96,8 @@ type ProjectLimits struct {
 	Topics                int   `json:"topics"`
 	SubscriptionsPerTopic int   `json:"subscriptions_per_topic"`
 	Alarms                int   `json:"alarms,omitempty"` // absent for the default
+	RequestsPerSecond     int   `json:"requests_per_second,omitempty"`
+	BytesPerSecond        int64 `json:"bytes_per_second,omitempty"`
 }
 
 type ProjectUsage struct {
@@ -111,7 +119,25 @@ type Quotas struct {
 		Resources []ResourceQuota `json:"resources"`
 		Storage   *Quota          `json:"storage,omitempty"`
 		Topics    *TopicQuota     `json:"topics,omitempty"`
+		Alarms    *Quota          `json:"alarms,omitempty"`
+		Limits    *FixedLimits    `json:"limits,omitempty"`
+		Rates     *RateQuotas     `json:"rates,omitempty"`
 	} `json:"quotas"`
+}
+
+// FixedLimits are limits that apply to each send or queue, and so have no usage.
+type FixedLimits struct {
+	SendBytes       int64 `json:"send_bytes"`
+	MessagesPerSend int   `json:"messages_per_send"`
+	DelaySeconds    int64 `json:"delay_seconds"`
+	GroupsPerQueue  int   `json:"groups_per_queue"`
+}
+
+// RateQuotas are a project's rate quotas, where 0 means none, and its traffic.
+type RateQuotas struct {
+	RequestsPerSecond int               `json:"requests_per_second"`
+	BytesPerSecond    int64             `json:"bytes_per_second"`
+	Traffic           ratelimit.Traffic `json:"traffic"`
 }
 
 // ResourceQuota is a quota in the form of the original API.

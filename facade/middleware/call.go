@@ -193,6 +193,7 @@ type Info struct {
 	interrupted bool              // the node stopped reading the body, which net/http treats as a disconnect
 	bodyEnded   bool              // the body is complete, or the client has stopped sending it
 	received    int64             // bytes of the body
+	charged     int64             // those that the rate quotas have counted in advance
 
 	address       netip.Addr   // of the client
 	source        netip.Prefix // the address or network by which limits count
@@ -206,6 +207,9 @@ type Info struct {
 	member        bool // the caller belongs to the project, and the project exists
 	authFailed    bool // the credential was rejected, whichever status the protocol uses for that
 	sends         bool // the request sends messages
+	admittedSend  bool // the request sends messages, and was within the rate quotas
+	rateLimited   bool // a rate quota has rejected the request
+	overLimit     bool // any limit of the project has rejected the request
 	anonymous     bool // the request has no credential and needs none, so a 401 is not a failure
 }
 

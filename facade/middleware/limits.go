@@ -40,6 +40,7 @@ type limiters struct {
 	uploads  *uploads
 	polls    *sourceCounts
 	streams  *sourceCounts
+	delayed  *sourceCounts // see delayRejection
 	// sharedFrom limits the audit records that one project writes to the trail of another, and sharedInto those of all projects.
 	sharedFrom, sharedInto *ratelimit.Pairs
 }
@@ -53,6 +54,7 @@ func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
 		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
 		polls:    &sourceCounts{limit: l.PollsPerSource},
 		streams:  &sourceCounts{limit: l.StreamsPerSource},
+		delayed:  &sourceCounts{limit: maxDelayedRejections},
 
 		sharedFrom: ratelimit.NewPairs(10*time.Minute, 100), sharedInto: ratelimit.NewPairs(5*time.Minute, 1000),
 	}
@@ -134,6 +136,7 @@ func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
 	}
 	if info.member {
 		g.limiters.projects.Charge(info.project, info.received+sent, g.deps.Now())
+		g.countTraffic(info)
 	}
 }
 

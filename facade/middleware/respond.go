@@ -65,6 +65,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, _ := apierror.Lookup(err)
 	info.Code, info.cause, info.clientGone = row.Text(), apierror.Cause(err), r.Context().Err() != nil && !info.interrupted
 	info.authFailed = row.Status == http.StatusUnauthorized
+	info.overLimit = row.Code == errcode.TooManyRequests || row.Code == errcode.QuotaExceeded && info.sends
 	switch {
 	case w.Header().Get("Retry-After") != "": // a limit has set a better value
 	case row.Code == errcode.QuotaExceeded && info.sends: // waiting does not help with the other quotas

@@ -83,6 +83,8 @@ func (rt Route) audited() bool {
 type Config struct {
 	Capacity Capacity
 	Limits   Limits
+	// Quotas has this node's shares of the projects' rate quotas. If it is nil, the node admits the whole of each quota.
+	Quotas *ratelimit.Quotas
 	// Proxies are the networks of trusted proxies. The API accepts the client address and the host that they report.
 	Proxies ratelimit.Proxies
 	// Memory, if set, limits the memory that each project's requests hold.
@@ -119,6 +121,7 @@ func New(deps *ports.Deps, o Config, defaultProtocol Protocol) (*Gate, error) {
 	if o.CheckDisks == nil {
 		o.CheckDisks = func() error { return nil }
 	}
+	o.Quotas = cmp.Or(o.Quotas, new(ratelimit.Quotas))
 	g := &Gate{deps: deps, config: o, protocol: defaultProtocol, pools: newPools(o.Capacity, o.Limits), waiting: newPool(waitingSends), limiters: newLimiters(o.Limits, o.Memory), crossOrigin: http.NewCrossOriginProtection()}
 	if public, err := url.Parse(deps.PublicURL); err == nil {
 		g.publicHost = public.Host

@@ -39,6 +39,9 @@ func (g *Gate) Serve(w http.ResponseWriter, r *http.Request, rt Route, run func(
 	if err != nil && c.checkPending && !info.authenticated {
 		err = cmp.Or(g.CheckAuthFailures(c, Credential{}), err)
 	}
+	if info.rateLimited {
+		g.delayRejection(c)
+	}
 	if err != nil {
 		reject(c, r, err)
 	}
@@ -72,6 +75,9 @@ func (g *Gate) Execute(c *Call) error {
 	rt := c.Route
 	c.Info.sends = rt.Class == Sends
 	if err := c.checkQueueScope(); err != nil {
+		return err
+	}
+	if err := g.checkQuota(c); err != nil {
 		return err
 	}
 	if rt.Stores && rt.Class != Sends { // a send checks when it stores, so that a retry can succeed

@@ -7,8 +7,10 @@ import (
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/history"
+	"dms/monitor/overview"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 )
 
 // Meter measures, traces and counts sends and receives. The broker reports settlements to it directly.
@@ -30,6 +32,10 @@ type History interface {
 // Stats returns the current statistics of a project's queues and groups, from memory. Unavailable values are marked as such.
 type Stats interface {
 	Stats(context.Context, tenancy.ProjectID) ([]domain.QueueStats, error)
+	// Overview returns the summary of the monitoring leader's latest sample.
+	Overview(context.Context) (overview.Report, error)
+	// ProjectTraffic returns the traffic of one project or, with "", of all projects, on the nodes that respond.
+	ProjectTraffic(ctx context.Context, only tenancy.ProjectID) (map[tenancy.ProjectID]ratelimit.Traffic, error)
 }
 
 // Alarms manages the alarms of projects. It never returns webhook secrets.

@@ -132,7 +132,7 @@ func fieldsOf(item any, ignored ...string) audit.Fields {
 }
 
 func projectFields(p tenancy.Project) audit.Fields {
-	fields := fieldsOf(newProjectItem(p), "id")
+	fields := fieldsOf(projectSettings(p), "id", "account")
 	maps.Copy(fields, fieldsOf(api.ProjectState{Frozen: p.Frozen, Held: p.Held})) // which the item omits if false
 	return fields
 }

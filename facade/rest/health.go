@@ -38,10 +38,14 @@ func (a *Adapter) recentRows(ctx context.Context, project tenancy.ProjectID, lat
 			}
 		}
 	}
-	if a.Now().Sub(latest.at) > 3*a.SampleEvery+sampleGrace {
+	if !a.isRecent(latest.at) {
 		return nil
 	}
 	return latest.rows
+}
+
+func (a *Adapter) isRecent(sampled time.Time) bool {
+	return a.Now().Sub(sampled) <= 3*a.SampleEvery+sampleGrace
 }
 
 func newQueueEvent(q domain.QueueStats) api.QueueStats {

@@ -24,11 +24,19 @@ import (
 
 const maxProjectName = 64
 
-func newProjectItem(p tenancy.Project) api.Project {
+// newProjectItem returns a project with its account number.
+func (a *Adapter) newProjectItem(p tenancy.Project) api.Project {
+	item := projectSettings(p)
+	item.Account = a.Accounts.Of(p.ID)
+	return item
+}
+
+func projectSettings(p tenancy.Project) api.Project {
 	l := p.Limits
 	return api.Project{ID: p.ID, Name: p.Name, Frozen: p.Frozen, Held: p.Held, Move: p.Move, Limits: api.ProjectLimits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
 		Topics: l.TopicLimit(), SubscriptionsPerTopic: l.SubscriptionLimit(), Alarms: l.Alarms,
+		RequestsPerSecond: l.RequestsPerSecond, BytesPerSecond: l.BytesPerSecond,
 	}}
 }
 
@@ -50,11 +58,11 @@ func (a *Adapter) listProjects(c *middleware.Call) error {
 			at++
 		}
 	}
-	list := api.ProjectList{Projects: convert(all[at:min(at+size, len(all))], newProjectItem)}
+	list := api.ProjectList{Projects: convert(all[at:min(at+size, len(all))], a.newProjectItem)}
 	if at+size < len(all) {
 		list.Next = string(all[at+size-1].ID)
 	}
-	if err := a.addUsage(c, list.Projects); err != nil {
+	if err := cmp.Or(a.addUsage(c, list.Projects), a.addHealth(c, list.Projects)); err != nil {
 		return err
 	}
 	return c.JSON(http.StatusOK, list)
@@ -65,8 +73,8 @@ func (a *Adapter) showProject(c *middleware.Call, id tenancy.ProjectID) error {
 	if err != nil {
 		return projectError(err)
 	}
-	items := []api.Project{newProjectItem(p)}
-	if err := a.addUsage(c, items); err != nil {
+	items := []api.Project{a.newProjectItem(p)}
+	if err := cmp.Or(a.addUsage(c, items), a.addHealth(c, items)); err != nil {
 		return err
 	}
 	return c.JSON(http.StatusOK, items[0])
@@ -94,7 +102,7 @@ func (a *Adapter) createProject(c *middleware.Call, req api.NewProject) error {
 		return projectError(err)
 	}
 	recordProject(c, nil, p)
-	item := newProjectItem(p)
+	item := a.newProjectItem(p)
 	if req.FirstKey {
 		key, err := a.createFirstKey(c, p, request)
 		if err != nil {
@@ -132,9 +140,9 @@ func (a *Adapter) createFirstKey(c *middleware.Call, p tenancy.Project, request 
 }
 
 func (a *Adapter) changeProject(c *middleware.Call, id tenancy.ProjectID) error {
-	var before audit.Fields
+	var before tenancy.Project
 	p, err := a.Tenants.Change(c.Context(), id, func(p tenancy.Project) (tenancy.Project, error) {
-		before = projectFields(p)
+		before = p
 		req, err := decode.Body[api.ProjectChange](c.Body)
 		if err != nil {
 			return p, err
@@ -144,8 +152,14 @@ func (a *Adapter) changeProject(c *middleware.Call, id tenancy.ProjectID) error 
 	if err != nil {
 		return projectError(err)
 	}
-	recordProject(c, before, p)
-	return c.JSON(http.StatusOK, newProjectItem(p))
+	recordProject(c, projectFields(before), p)
+	if p != before && !p.Frozen { // a move may be copying the trail of a frozen project
+		// The service's trail has the record too, so a failure here must not keep an operator from limiting a project.
+		if err := a.gate.WriteAuditRecord(c, p.ID, http.StatusOK, ""); err != nil {
+			a.Log.WarnContext(c.Context(), "failed to record a change of quotas in the project's audit trail", "project", p.ID, "err", err)
+		}
+	}
+	return c.JSON(http.StatusOK, a.newProjectItem(p))
 }
 
 // deleteProject is idempotent, so that a client can retry it until it succeeds.
@@ -196,6 +210,7 @@ func applyProjectChange(p tenancy.Project, change api.ProjectChange) (tenancy.Pr
 	}
 	l.Queues, l.GroupsPerQueue = api.ValueOr(to.Queues, l.Queues), api.ValueOr(to.GroupsPerQueue, l.GroupsPerQueue)
 	l.StoredBytes, l.Alarms = api.ValueOr(to.StoredBytes, l.StoredBytes), api.ValueOr(to.Alarms, l.Alarms)
+	l.RequestsPerSecond, l.BytesPerSecond = api.ValueOr(to.RequestsPerSecond, l.RequestsPerSecond), api.ValueOr(to.BytesPerSecond, l.BytesPerSecond)
 	p.Name, p.Limits = api.ValueOr(change.Name, p.Name), l.WithTopics(topics, subscriptions)
 	if err := p.Limits.Validate(); err != nil {
 		return p, invalidf("%s", err)
@@ -236,5 +251,5 @@ func (a *Adapter) changeState(c *middleware.Call, id tenancy.ProjectID, change f
 		return projectError(err)
 	}
 	recordProject(c, projectFields(before), p)
-	return c.JSON(http.StatusOK, newProjectItem(p))
+	return c.JSON(http.StatusOK, a.newProjectItem(p))
 }

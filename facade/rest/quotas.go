@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -25,6 +26,8 @@ const (
 func (a *Adapter) showQuotas(c *middleware.Call) error {
 	withStorage := c.Query.Flag("include_storage", false)
 	withTopics := c.Query.Flag("include_topics", false)
+	withLimits := c.Query.Flag("include_limits", false)
+	withRates := c.Query.Flag("include_rates", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
@@ -42,6 +45,26 @@ func (a *Adapter) showQuotas(c *middleware.Call) error {
 	}
 	if withTopics {
 		list.Quotas.Topics = &api.TopicQuota{Quota: limits.AllowedTopics(), Used: used.Topics, SubscriptionsPerTopic: limits.SubscriptionLimit()}
+	}
+	if withLimits {
+		alarms, _, err := a.Alarms.Alarms(c.Context(), c.Project.ID)
+		if err != nil {
+			return err
+		}
+		list.Quotas.Alarms = &api.Quota{Quota: int64(cmp.Or(limits.Alarms, a.Alarms.MaxAlarms())), Used: int64(len(alarms))}
+		list.Quotas.Limits = &api.FixedLimits{
+			SendBytes: domain.MaxMessageSize, MessagesPerSend: domain.MaxBatch, DelaySeconds: int64(domain.MaxDelay / time.Second),
+			GroupsPerQueue: limits.GroupsPerQueue,
+		}
+	}
+	if withRates {
+		traffic, err := a.Stats.ProjectTraffic(c.Context(), c.Project.ID)
+		if err != nil {
+			return errcode.Wrap(errcode.Unavailable, err)
+		}
+		list.Quotas.Rates = &api.RateQuotas{
+			RequestsPerSecond: limits.RequestsPerSecond, BytesPerSecond: limits.BytesPerSecond, Traffic: roundTraffic(traffic[c.Project.ID]),
+		}
 	}
 	return c.JSON(http.StatusOK, list)
 }

@@ -192,6 +192,7 @@ func (a *Adapter) AdminRoutes() []middleware.Route {
 		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Timeout: freezeTimeout, Handler: onProject(a.freezeProject)},
 		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.unfreezeProject)},
 		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.activateProject)},
+		{Method: get, Pattern: "/admin/v1/health", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.showServiceHealth},
 		{Method: get, Pattern: "/admin/v1/cluster", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.showCluster},
 		{Method: del, Pattern: "/admin/v1/cluster/members/{member}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.removeMember},
 		{Method: post, Pattern: "/admin/v1/cluster/members/{member}/retire", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.retireMember},

@@ -2,6 +2,8 @@ package domain
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"dms/tenancy/audit"
@@ -58,6 +60,8 @@ type GroupStats struct {
 
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
 	HTTPTarget   bool
+	Subscription bool      // the group is an SNS subscription, whose Name is a digest
+	TargetQueue  string    // the name of a subscription's queue
 	Unconfirmed  bool      // an SNS subscription that its endpoint has not confirmed
 	Held         bool      // an HTTP target of a held project
 	NeedsSecret  bool      // an HTTP target whose secret or Authorization value cannot be opened
@@ -76,6 +80,19 @@ type GroupStats struct {
 	Throttled Throttle
 
 	Outcomes OutcomeTotals
+}
+
+// Label names the group for operators. It has no part of an endpoint's URL, which can be a secret.
+func (g GroupStats) Label() string {
+	switch {
+	case g.SharedTopic != nil:
+		return "from " + g.Name
+	case !g.Subscription:
+		return g.Name
+	case g.TargetQueue != "":
+		return "to " + g.TargetQueue
+	}
+	return fmt.Sprintf("subscription#%.8s", strings.TrimPrefix(g.Name, "sns-"))
 }
 
 // FailingMessages describes the unsettled messages of a standard queue that have failed at least five times.

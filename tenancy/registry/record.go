@@ -58,6 +58,9 @@ type limits struct {
 	SubscriptionsPerTopic tenancy.OptionalLimit `json:"subscriptions_per_topic,omitempty"`
 	Alarms                int                   `json:"alarms,omitempty"`
 
+	RequestsPerSecond int   `json:"requests_per_second,omitempty"`
+	BytesPerSecond    int64 `json:"bytes_per_second,omitempty"`
+
 	stored.UnknownFields
 }
 
@@ -66,6 +69,7 @@ func (l limits) known() tenancy.Limits {
 	return tenancy.Limits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
 		Topics: l.Topics, SubscriptionsPerTopic: l.SubscriptionsPerTopic, Alarms: l.Alarms,
+		RequestsPerSecond: l.RequestsPerSecond, BytesPerSecond: l.BytesPerSecond,
 	}
 }
 
@@ -73,6 +77,7 @@ func (l limits) known() tenancy.Limits {
 func (l limits) as(t tenancy.Limits) limits {
 	l.Queues, l.GroupsPerQueue, l.StoredBytes = t.Queues, t.GroupsPerQueue, t.StoredBytes
 	l.Topics, l.SubscriptionsPerTopic, l.Alarms = t.Topics, t.SubscriptionsPerTopic, t.Alarms
+	l.RequestsPerSecond, l.BytesPerSecond = t.RequestsPerSecond, t.BytesPerSecond
 	return l
 }
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"dms/facade/api"
+	"dms/monitor/overview"
 )
 
 // groupHealth is the part of a group's health that the group listing lacks.
@@ -80,13 +80,8 @@ func (h groupHealth) backlogCells(backlog, deadLetters int64) []string {
 
 func (h groupHealth) state() string { return cmp.Or(h.Health, "unknown") }
 
-var worstFirst = []string{
-	"discarding", "expiring", "unconfirmed", "held", "suspended", "paused", "failing", "stuck", "blocked", "expires_soon", "falling_behind", "dead_letters",
-	"unknown", "-", "healthy",
-}
-
-// rank is lower for worse health. A value that only a later server knows comes first.
-func (h groupHealth) rank() int { return slices.Index(worstFirst, h.state()) }
+// rank is higher for worse health.
+func (h groupHealth) rank() int { return overview.Rank(h.state()) }
 
 func rateCell(perSecond *float64) string {
 	if perSecond == nil {

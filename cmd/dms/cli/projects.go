@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -17,20 +18,12 @@ import (
 const projectsPath = "/admin/v1/projects"
 
 func newProject() *cobra.Command {
-	list := call("list", "List projects with their quotas and usage", func(s *session, _ []string) error {
-		all, err := s.records(projectsPath, url.Values{"include_usage": {"true"}}, "projects", math.MaxInt)
-		projects, err := decodeRecords[api.Project](all, err)
-		if err != nil {
-			return err
-		}
-		return s.Show(all, projectTable(projects))
-	}, "dms project list")
 	show := call("show PROJECT", "Show a project's quotas and usage", func(s *session, args []string) error {
 		path, _, err := s.find(projectsPath, "project", args[0])
 		if err != nil {
 			return err
 		}
-		return showView(s, http.MethodGet, path+"?include_usage=true", nil, describeProject)
+		return showView(s, http.MethodGet, path+"?include_usage=true&include_health=true", nil, describeProject)
 	}, "dms project show shop")
 	var o projectOptions
 	create := call("create NAME", "Create a project", func(s *session, args []string) error {
@@ -74,7 +67,11 @@ A name that another project has is rejected, unless --id is set.`
 			return err
 		}
 		return showView(s, http.MethodPatch, path, body, describeProject)
-	}, "dms project update shop --queues 100")
+	}, "dms project update shop --queues 100", "dms project update shop --requests-per-second 200 --bytes-per-second 5MiB")
+	update.Long = `Update a project's name or quotas. The change is in force on all nodes within seconds, and
+appears in the project's own audit trail.
+
+The rate quotas slow the project's sends, and never its consumers.`
 	update.Flags().StringVar(&o.name, "name", "", "new name")
 	for _, cmd := range []*cobra.Command{create, update} {
 		cmd.Flags().IntVar(&o.queues, "queues", 0, "maximum number of queues")
@@ -83,6 +80,8 @@ A name that another project has is rejected, unless --id is set.`
 		cmd.Flags().IntVar(&o.subscriptions, "subscriptions-per-topic", 0, "maximum number of subscriptions per topic, and of groups with a target per queue")
 		cmd.Flags().IntVar(&o.alarms, "alarms", 0, "maximum number of alarms; 0 is the cluster's default")
 		cmd.Flags().StringVar(&o.stored, "stored", "", "storage quota, such as 2GiB")
+		cmd.Flags().IntVar(&o.requests, "requests-per-second", 0, "maximum rate of requests that send messages, on all nodes together; 0 is no quota")
+		cmd.Flags().StringVar(&o.bytes, "bytes-per-second", "", "maximum rate of the bytes of those requests, such as 5MiB; 0 is no quota")
 	}
 	remove := call("delete PROJECT", "Delete a project and all its data", func(s *session, args []string) error {
 		path, p, err := s.find(projectsPath, "project", args[0])
@@ -95,7 +94,7 @@ A name that another project has is rejected, unless --id is set.`
 		return s.delete(path, newDeletion("project %q (%s) and all its data: %s", cell(p, "name"), cell(p, "id"), s.describeProjectContents(path)))
 	}, "dms project delete shop")
 	Destructive(remove)
-	return Family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
+	return Family("project", "Manage projects (operator role)", newProjectList(), show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
 }
 
 var errProjectName = errors.New("the name is taken")
@@ -115,6 +114,8 @@ type projectOptions struct {
 	id, name, stored       string
 	queues, groups, alarms int
 	topics, subscriptions  int
+	requests               int
+	bytes                  string
 	firstKey               bool
 }
 
@@ -122,14 +123,21 @@ func (o *projectOptions) request(s *session) (api.ProjectChange, error) {
 	body := api.ProjectChange{Name: ifChanged(s, "name", o.name), Limits: api.LimitsChange{
 		Queues: ifChanged(s, "queues", o.queues), GroupsPerQueue: ifChanged(s, "groups-per-queue", o.groups),
 		Topics: ifChanged(s, "topics", o.topics), SubscriptionsPerTopic: ifChanged(s, "subscriptions-per-topic", o.subscriptions),
-		Alarms: ifChanged(s, "alarms", o.alarms),
+		Alarms: ifChanged(s, "alarms", o.alarms), RequestsPerSecond: ifChanged(s, "requests-per-second", o.requests),
 	}}
-	if s.changed("stored") {
-		size, err := textfile.ParseBytes(o.stored)
-		if err != nil {
-			return body, Usage("--stored: " + err.Error())
-		}
-		body.Limits.StoredBytes = &size
+	var errs [2]error
+	body.Limits.StoredBytes, errs[0] = sizeIfChanged(s, "stored", o.stored)
+	body.Limits.BytesPerSecond, errs[1] = sizeIfChanged(s, "bytes-per-second", o.bytes)
+	return body, cmp.Or(errs[:]...)
+}
+
+func sizeIfChanged(s *session, flag, value string) (*int64, error) {
+	if !s.changed(flag) {
+		return nil, nil
 	}
-	return body, nil
+	size, err := textfile.ParseBytes(value)
+	if err != nil {
+		return nil, Usage("--" + flag + ": " + err.Error())
+	}
+	return &size, nil
 }

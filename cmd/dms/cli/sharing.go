@@ -108,8 +108,6 @@ func (k shareable) request(s *session, partner string) (req api.Share, _ error) 
 	return req, nil
 }
 
-func isARN(text string) bool { return strings.HasPrefix(text, "arn:") }
-
 func (k shareable) share(short string, examples ...string) *cobra.Command {
 	cmd := call("share "+k.arguments, short, func(s *session, args []string) error {
 		req, err := k.request(s, args[1])

@@ -34,12 +34,16 @@ type statusLine struct {
 func (l statusLine) health() groupHealth { return *cmp.Or(l.groupHealth, &groupHealth{Health: "-"}) }
 
 func compareStatus(a, b statusLine) int {
-	return cmp.Or(cmp.Compare(a.health().rank(), b.health().rank()), cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(b.Dead, a.Dead),
+	return cmp.Or(cmp.Compare(b.health().rank(), a.health().rank()), cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(b.Dead, a.Dead),
 		cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.label, b.label))
 }
 
 func newStatus() *cobra.Command {
-	return call("status", "Show the groups that need attention or have a backlog, worst first", func(s *session, _ []string) error {
+	var allProjects bool
+	cmd := call("status", "Show the groups that need attention or have a backlog, worst first", func(s *session, _ []string) error {
+		if allProjects {
+			return s.showServiceStatus()
+		}
 		all, err := s.statusLines()
 		if err != nil {
 			return err
@@ -66,7 +70,9 @@ func newStatus() *cobra.Command {
 			s.cmd.PrintErrf("warning: the project stores %s; sends fail when the quota is used up\n", storageText(q))
 		}
 		return s.showWithNotes(all, table, notes)
-	}, "dms status")
+	}, "dms status", "dms status --all-projects")
+	cmd.Flags().BoolVar(&allProjects, "all-projects", false, "show what needs attention in all projects, and the busiest ones (operator role)")
+	return cmd
 }
 
 // sharedLines returns the subscriptions to topics of other projects that need attention or have a backlog there.

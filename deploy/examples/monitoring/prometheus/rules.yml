@@ -3,6 +3,8 @@
 # Queue metrics come from the monitoring leader. During a leader change two nodes may export
 # them briefly, so aggregate them with max, never with sum.
 #
+# The labels identify projects and groups by ID. Summaries look up their names in dms_project_info and dms_group_info.
+#
 # To monitor several clusters, add a "cluster" label to each target. Runbook links need the
 # external label "dms", set to the service URL: see prometheus.yml.
 groups:
@@ -29,45 +31,66 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a message that has waited {{ $value | humanizeDuration }}"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has a message that has waited {{ $value | humanizeDuration }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbacklogold"
       - alert: DMSMessagesAboutToExpire
         expr: dms:group_time_to_expiry_seconds:min < on (cluster, project, queue_id, queue) group_left () clamp_max(dms:queue_retention_seconds:max / 4, 6 * 3600)
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has unconsumed messages that expire in {{ $value | humanizeDuration }}"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has unconsumed messages that expire in {{ $value | humanizeDuration }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagesabouttoexpire"
       - alert: DMSMessagesExpired
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_recently_expired) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has lost {{ $value }} messages to expiry in the last 15 minutes"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has lost {{ $value }} messages to expiry in the last 15 minutes
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagesexpired"
       - alert: DMSMessagesDiscarded
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_recently_discarded) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has discarded {{ $value }} messages in the last 15 minutes"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has discarded {{ $value }} messages in the last 15 minutes
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagesdiscarded"
       - alert: DMSGrowingWithoutConsumer
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_growing_without_consumer) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has a growing backlog and no consumer"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has a growing backlog and no consumer
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsgrowingwithoutconsumer"
       - alert: DMSConsumerStuck
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_stuck_seconds) > 900
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has had unacknowledged messages for {{ $value | humanizeDuration }}"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has had unacknowledged messages for {{ $value | humanizeDuration }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsconsumerstuck"
       - alert: DMSKeyBlocked
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_blocked_seconds) > 900
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has had a group key blocked by a failing message for {{ $value | humanizeDuration }}"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has had a group key blocked by a failing message for {{ $value | humanizeDuration }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmskeyblocked"
       - alert: DMSMessageKeepsFailing
         # A group that acknowledges nothing has the alert DMSConsumerStuck.
@@ -77,26 +100,48 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has {{ $value }} messages that keep failing"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has {{ $value }} messages that keep failing
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmessagekeepsfailing"
       - alert: DMSFallingBehind
         expr: max by (cluster, project, queue_id, queue, group_id, group) (dms_group_growing_seconds) > 900
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has been falling behind for {{ $value | humanizeDuration }}"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has been falling behind for {{ $value | humanizeDuration }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsfallingbehind"
       - alert: DMSDeadLetters
         expr: max by (cluster, project, queue_id, queue, group_id, group) (increase(dms_group_dead_letters_made_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} of queue {{ $labels.queue }} has new dead letters"
+          summary: >-
+            {{ with printf "dms_group_info{project=%q, group_id=%q}" $labels.project $labels.group_id | query }}{{ first . | label "name" }}
+            {{- else }}Group {{ $labels.group }} of queue {{ $labels.queue }}{{ end }}
+            has new dead letters
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsdeadletters"
+      - alert: DMSProjectRateLimited
+        expr: sum by (cluster, project) (rate(dms_project_requests_total{result="rate_limited"}[5m])) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Project
+            {{ with printf "dms_project_info{project=%q}" $labels.project | query }}{{ first . | label "name" }}{{ else }}{{ $labels.project }}{{ end }}
+            has exceeded its rate quota for an hour
+          runbook_url: "{{ $externalLabels.dms }}/runbook#dmsprojectratelimited"
       - alert: DMSQuotaNearlyUsed
         expr: dms:project_quota_used:ratio > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Project {{ $labels.project }} has used {{ $value | humanizePercentage }} of its storage quota"
+          summary: >-
+            Project
+            {{ with printf "dms_project_info{project=%q}" $labels.project | query }}{{ first . | label "name" }}{{ else }}{{ $labels.project }}{{ end }}
+            has used {{ $value | humanizePercentage }} of its storage quota
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsquotanearlyused"
 
   - name: dms-cluster
@@ -281,14 +326,18 @@ groups:
           summary: >-
             Node {{ $labels.instance }} is close to its memory budget, and sends are throttled
             {{- range printf "topk(1, sum by (project) (dms_project_memory_bytes{cluster=%q, job=%q, instance=%q}))" $labels.cluster $labels.job $labels.instance | query -}}
-            ; project {{ .Labels.project }} holds the most ({{ .Value | humanize1024 }}B){{ end }}
+            ; project {{ $id := .Labels.project }}{{ with printf "dms_project_info{project=%q}" $id | query }}{{ first . | label "name" }}{{ else }}{{ $id }}{{ end }}
+            holds the most ({{ .Value | humanize1024 }}B){{ end }}
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsmemorypressure"
       - alert: DMSProjectMemoryThrottled
         expr: max without (instance) (max_over_time(dms_project_memory_throttled[2m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The sends of project {{ $labels.project }} are throttled because it holds the most memory"
+          summary: >-
+            The sends of project
+            {{ with printf "dms_project_info{project=%q}" $labels.project | query }}{{ first . | label "name" }}{{ else }}{{ $labels.project }}{{ end }}
+            are throttled because it holds the most memory
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsprojectmemorythrottled"
       - alert: DMSDiskNearlyFull
         expr: dms_node_disk_free_bytes < 0.15 * dms_node_store_limit_bytes
@@ -306,7 +355,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The last backup of project {{ $labels.project }} is {{ $value | humanizeDuration }} old"
+          summary: >-
+            The last backup of project
+            {{ with printf "dms_project_info{project=%q}" $labels.project | query }}{{ first . | label "name" }}{{ else }}{{ $labels.project }}{{ end }}
+            is {{ $value | humanizeDuration }} old
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbackupold"
       - alert: DMSBackupMissing
         expr: |
@@ -316,7 +368,10 @@ groups:
         for: 26h
         labels: {severity: warning}
         annotations:
-          summary: "Project {{ $labels.project }} has no backup, although others have"
+          summary: >-
+            Project
+            {{ with printf "dms_project_info{project=%q}" $labels.project | query }}{{ first . | label "name" }}{{ else }}{{ $labels.project }}{{ end }}
+            has no backup, although others have
           runbook_url: "{{ $externalLabels.dms }}/runbook#dmsbackupmissing"
       - alert: DMSSeriesDropped
         expr: max by (cluster, job, level) (dms_series_dropped) > 0

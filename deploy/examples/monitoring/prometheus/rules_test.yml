@@ -30,6 +30,31 @@ tests:
               summary: Group billing of queue orders has unconsumed messages that expire in 4h 0m 0s
               runbook_url: /runbook#dmsmessagesabouttoexpire
 
+  - name: summaries have the names that people know
+    interval: 1m
+    input_series:
+      - {series: 'dms_project_info{job="dms",project="p",name="shop",account="123456789012"}', values: '1x90'}
+      - {series: 'dms_group_info{job="dms",project="p",queue_id="q",queue="topic:events",group_id="g",group="sns-4144",name="shop/topic:events/to billing"}', values: '1x90'}
+      - {series: 'dms_group_stuck_seconds{job="dms",project="p",queue_id="q",queue="topic:events",group_id="g",group="sns-4144"}', values: '0+60x90'}
+      - {series: 'dms_project_requests_total{job="dms",instance="a",project="p",result="rate_limited"}', values: '0+600x90'}
+      - {series: 'dms_project_requests_total{job="dms",instance="a",project="other",result="served"}', values: '0+600x90'}
+    alert_rule_test:
+      - alertname: DMSConsumerStuck
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, project: p, queue_id: q, queue: "topic:events", group_id: g, group: sns-4144}
+            exp_annotations:
+              summary: shop/topic:events/to billing has had unacknowledged messages for 20m 0s
+              runbook_url: /runbook#dmsconsumerstuck
+      - {alertname: DMSProjectRateLimited, eval_time: 30m}
+      - alertname: DMSProjectRateLimited
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, project: p}
+            exp_annotations:
+              summary: Project shop has exceeded its rate quota for an hour
+              runbook_url: /runbook#dmsprojectratelimited
+
   - name: messages expire when their queue says
     interval: 1m
     input_series:

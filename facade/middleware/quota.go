@@ -1,0 +1,76 @@
+package middleware
+
+import (
+	"time"
+
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
+	"dms/tenancy/base/tick"
+)
+
+const (
+	// rejectionDelay is how long the response to a request beyond a rate quota waits. A client that retries at once would otherwise
+	// keep the node as busy with rejections as it was with requests.
+	rejectionDelay = 250 * time.Millisecond
+	// maxDelayedRejections limits the responses of one project and address that wait.
+	maxDelayedRejections = 1024
+)
+
+// quotaKind says which of the project's rate quotas apply to the route.
+func (rt Route) quotaKind() ratelimit.Kind {
+	switch {
+	case rt.Class == Sends:
+		return ratelimit.Send
+	case rt.Class == Polls, rt.Class == Acks, rt.Action == "GetQueueUrl": // some consumers look up their queue before each poll
+		return ratelimit.Exempt
+	}
+	return ratelimit.Other
+}
+
+// checkQuota applies the rate quotas of the caller's project.
+func (g *Gate) checkQuota(c *Call) error {
+	if c.Project.ID == "" {
+		return nil
+	}
+	kind, size := c.Route.quotaKind(), max(min(c.Request.ContentLength, c.Route.MaxBody), int64(len(c.Body)))
+	exceeded := g.config.Quotas.Admit(c.Project, kind, size, g.deps.Now())
+	if exceeded == ratelimit.None {
+		c.Info.admittedSend, c.Info.charged = kind == ratelimit.Send, size
+		return nil
+	}
+	c.Info.rateLimited = true
+	const advice = "; retry later, or ask the operator to raise the quota"
+	switch l := c.Project.Limits; exceeded {
+	case ratelimit.SendRequests:
+		return errcode.Errorf(errcode.TooManyRequests, "the project exceeded its rate quota of %d sends per second"+advice, l.RequestsPerSecond)
+	case ratelimit.SendBytes:
+		return errcode.Errorf(errcode.TooManyRequests, "the project exceeded its rate quota of %d bytes per second"+advice, l.BytesPerSecond)
+	}
+	return errcode.Errorf(errcode.TooManyRequests, "the project exceeded its rate quota of requests that do not move messages"+advice)
+}
+
+// delayRejection waits before the response to a request beyond a rate quota. The request must hold no memory and no slot.
+func (g *Gate) delayRejection(c *Call) {
+	c.Info.bodyEnded = c.Info.bodyEnded || c.Body != nil
+	c.Body, c.Route.Handler = nil, nil
+	if waiting := g.limiters.delayed.of(c.Project.ID); waiting.Enter(c.Info.source) {
+		defer waiting.Leave(c.Info.source)
+		tick.Sleep(c.Context(), rejectionDelay)
+	}
+}
+
+// countTraffic counts a finished request of a project's member.
+func (g *Gate) countTraffic(info *Info) {
+	now := g.deps.Now()
+	if unknown := info.received - info.charged; info.admittedSend && unknown > 0 { // the body was chunked or compressed
+		g.config.Quotas.ChargeBytes(info.project, unknown, now)
+	}
+	result := ratelimit.Served
+	switch {
+	case info.rateLimited:
+		result = ratelimit.RateLimited
+	case info.overLimit:
+		result = ratelimit.Rejected
+	}
+	g.config.Quotas.Count(info.project, result, now)
+}
