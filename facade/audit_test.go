@@ -75,10 +75,20 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 			want, kind = 1, audit.Change
 			changes++
 		}
+		changesQuotas := rt.needs == "operate" && rt.method == "PATCH"
+		if changesQuotas {
+			want++
+		}
 		records := settled(t, f, want)
 		if len(records) != want {
 			t.Errorf("%s %s: %d records, want %d: %+v", rt.method, rt.pattern, len(records), want, records)
 			continue
+		}
+		if changesQuotas {
+			if records[0].trail != project {
+				t.Errorf("a change of quotas is missing from the project's own trail: %+v", records)
+			}
+			records = records[1:]
 		}
 		for _, r := range records {
 			trail := tenancy.ProjectID(project)

@@ -40,14 +40,14 @@ func TestOperatorsManageProjects(t *testing.T) {
 	}{
 		{"GET", projects, "", 200, `{"projects":[]}`},
 		{"POST", projects, `{"id":"` + project + `","name":"shop","limits":{"queues":7}}`, 201,
-			`{"id":"` + project + `","name":"shop","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":10737418240,"topics":500,"subscriptions_per_topic":100}}`},
+			`{"id":"` + project + `","name":"shop","account":"568354988981","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":10737418240,"topics":500,"subscriptions_per_topic":100}}`},
 		{"POST", projects, `{"id":"` + project + `"}`, 409, "project_exists"},
 		{"GET", projects + "/" + project, "", 200,
-			`{"id":"` + project + `","name":"shop","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":10737418240,"topics":500,"subscriptions_per_topic":100}}`},
+			`{"id":"` + project + `","name":"shop","account":"568354988981","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":10737418240,"topics":500,"subscriptions_per_topic":100}}`},
 		{"PATCH", projects + "/" + project, `{"limits":{"stored_bytes":2097152,"topics":0,"subscriptions_per_topic":4}}`, 200,
-			`{"id":"` + project + `","name":"shop","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":2097152,"topics":0,"subscriptions_per_topic":4}}`},
+			`{"id":"` + project + `","name":"shop","account":"568354988981","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":2097152,"topics":0,"subscriptions_per_topic":4}}`},
 		{"PATCH", projects + "/" + project, `{"name":"Größe"}`, 200,
-			`{"id":"` + project + `","name":"Größe","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":2097152,"topics":0,"subscriptions_per_topic":4}}`},
+			`{"id":"` + project + `","name":"Größe","account":"568354988981","limits":{"queues":7,"groups_per_queue":20,"stored_bytes":2097152,"topics":0,"subscriptions_per_topic":4}}`},
 		{"PATCH", projects + "/" + foreign, `{"name":"x"}`, 404, "project_not_found"},
 		{"GET", projects + "/" + foreign, "", 404, "project_not_found"},
 		{"POST", projects, `{"limits":{"stored_bytes":9007199254740992}}`, 400, "quota_exceeded"},
@@ -166,7 +166,7 @@ func TestAdminRoutesRequireAnOperator(t *testing.T) {
 			}
 		}
 	}
-	if seen != 13 || len(f.All()) != 1 {
+	if seen != 14 || len(f.All()) != 1 {
 		t.Errorf("%d routes of operators; the projects are %v", seen, f.All())
 	}
 }
