@@ -123,7 +123,7 @@ test-recorded: tools
 
 .PHONY: test-browser
 test-browser: browser build ## Run the console's acceptance tests in Chromium
-	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test queues.test operations.test consumer.test forms.test plainhttp.test health.test firstday.test oidc.test sharing.test schedule.test truth.test words.test nodeloss.test
+	cd $(CONSOLE) && node e2e/run.mjs acceptance.test figures.test queues.test operations.test consumer.test forms.test plainhttp.test health.test firstday.test oidc.test sharing.test schedule.test truth.test words.test nodeloss.test friction.test attention.test operator.test scopedkey.test
 
 .PHONY: test-durability
 test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds (needs root)

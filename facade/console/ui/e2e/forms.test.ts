@@ -193,7 +193,7 @@ test('a key can have a prefix and all permissions, is created once despite a los
   await rejects('Expiry (days)', '9999999', 'Enter a number from 0.001 to 3,650.', 'Create');
   await s.fill('Expiry (days)', '30');
   await s.role('radio', 'Selected queues').check();
-  await blocks('Create', 'Choose a queue or enter a prefix.');
+  await blocks('Create', 'Choose a queue, or enter a prefix or an ARN.');
   await rejects('Name prefixes', 'pay*ments', 'is not the start of a name', 'Create');
   await s.fill('Name prefixes', 'payments*, topic:payments*');
   await s.click(/^Permissions/, s.dialog);

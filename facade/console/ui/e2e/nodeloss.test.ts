@@ -3,7 +3,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Cluster, Job } from '../src/api/types';
 import { cluster, type Nodes } from './cluster.mjs';
-import { screen } from './screen';
+import { screen, usable } from './screen';
 import { create, groupsOf, healthOf, send, take } from './situations';
 import { api, launch, signInButton } from './world.mjs';
 
@@ -79,4 +79,12 @@ test('held messages can be acknowledged, a redrive loses nothing, and the cluste
   await redrive.shows(/^Servers up2 \/ 3$/);
   for (const name of [/^n1 Unreachable /, /^n2 Ready /, /^n3 Ready /]) await redrive.role('row', name).waitFor();
   await redrive.role('row', new RegExp(`^${reported.leader} Ready .*[Ll]eader`)).waitFor();
+  await redrive.role('button', 'Remove n1').waitFor();
+  await usable(redrive.page, 'cluster-node-down');
+
+  // The operator's report goes on with two nodes, under the notice about the cluster.
+  await redrive.role('link', 'Service health').click();
+  await redrive.role('row', /^shop redriven \/ readers Stuck No consumer is receiving /).waitFor();
+  await redrive.shows('2 of 3 servers are up.');
+  await usable(redrive.page, 'service-health-node-down');
 });

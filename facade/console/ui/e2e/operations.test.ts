@@ -293,7 +293,7 @@ test('a tenant sees the storage quota, and an operator sees usage beside quotas 
   const environment = await page.locator('pre[aria-label=Environment]').textContent();
   await shell(`PATH=${dirname(binary)}:$PATH\n${environment}\ndms queue create first`, {});
   await page.reload();
-  await row(/^shop \w+ 1 of 5,000 /);
+  await row(/^shop .* 1 of 5,000 /);
   expect(await page.getByRole('row', { name: /^shop / }).count()).toBe(1);
 
   await click('Create project');
@@ -312,7 +312,7 @@ test('a frozen project says so instead of a lost connection, and recovers by its
   await notice.waitFor();
   expect(await page.getByText('The connection to the service was lost').count()).toBe(0);
   await go('/admin/projects');
-  await row(/^demo Frozen/);
+  await row(/^demo .*Frozen/);
   await go('/queues');
   await shows('Unavailable while the project is frozen');
   expect(await operate('unfreeze')).toBe(200);
@@ -381,7 +381,7 @@ test('nothing is clipped at 1440 or 390 pixels, and settings have one label', as
   const topic = await idOf('topic:wide');
   const routes = [
     ...['monitoring', 'groups', 'dead', 'messages&at=2'].map((tab) => `/queues/${queue}?tab=${tab}`), `/queues/${queue}/groups/${group}`, '/topics', `/queues/${topic}`,
-    '/', '/queues', '/dead-letters', '/alarms', '/access-keys', '/usage', '/audit', '/admin/cluster', '/admin/projects', '/settings',
+    '/', '/queues', '/dead-letters', '/alarms', '/access-keys', '/usage', '/audit', '/admin/health', '/admin/cluster', '/admin/projects', '/settings',
   ];
   const found: string[] = [];
   onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));

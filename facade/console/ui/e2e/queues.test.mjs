@@ -183,7 +183,7 @@ test('a dead-letter queue is linked, readable and redriven to its source', async
   await page.getByLabel('Maximum receives').fill('9');
   await button('Save changes').click();
   await shows(/"maxReceiveCount":"?9/);
-  await role('link', '3 in mail-dlq').click();
+  await role('link', 'mail-dlq (3 from all sources)').click();
   await search('CEL expression', 'body.template == "welcome"');
   await rowCount(1);
   await button(/^Message \d/).click();

@@ -1,5 +1,8 @@
 // How the typed tests find things on a page.
+import { join } from 'node:path';
 import type { Locator, Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { barriers } from './axe.mjs';
 
 type Role = Parameters<Page['getByRole']>[0];
 type Name = string | RegExp;
@@ -27,3 +30,14 @@ export function screen(page: Page) {
 }
 
 export type Screen = ReturnType<typeof screen>;
+
+/** usable checks a page for accessibility violations and sideways scrolling, at a desktop's and a phone's width. */
+export async function usable(page: Page, name: string) {
+  const before = page.viewportSize()!;
+  for (const width of [1440, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    await expect.poll(() => barriers(page), { message: `${name} at ${width} px`, timeout: 15_000 }).toEqual([]);
+    if (process.env.DMS_SCREENSHOTS) await page.screenshot({ path: join(process.env.DMS_SCREENSHOTS, `${name}-${width}.png`), fullPage: true });
+  }
+  await page.setViewportSize(before);
+}

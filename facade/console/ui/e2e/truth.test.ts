@@ -314,7 +314,7 @@ test('a storage quota that rejects sends is a warning on the overview, and a col
   const queue = await create(w, '/queues', { name: 'filling' });
   await until('a rejection', () => send(w, queue, 1, { body: 'x'.repeat(450_000) }).then(() => false, (err: Error) => err.message.includes('10240020') || err.message));
   await go('/');
-  const warning = s.page.locator('.problem', { hasText: /^\s*Storage quota: .* of 2\sMiB used/ });
+  const warning = s.page.locator('.issues li', { hasText: /^\s*Storage quota: .* of 2\sMiB used/ });
   await warning.waitFor();
   expect(await s.page.getByText('No issues').count()).toBe(0);
   await warning.getByRole('link', { name: 'Usage' }).click();

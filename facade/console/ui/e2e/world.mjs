@@ -171,7 +171,7 @@ export async function visit(page, route) {
 export function routes({ queue, group, node = 'dev' }) {
   return [
     '/', '/queues', '/queues/create', ...['monitoring', 'messages', 'test', 'groups', 'dead', 'alarms', 'settings'].map((t) => `/queues/${queue}?tab=${t}`), `/queues/${queue}/messages/2`, `/queues/${queue}/groups/${group}`,
-    '/topics', `/messages/${queue}`, '/dead-letters', '/alarms', '/access-keys', '/usage', '/audit', '/api', '/settings', '/admin/cluster', `/admin/cluster/${node}`, '/admin/projects', '/admin/events', '/nothing',
+    '/topics', `/messages/${queue}`, '/dead-letters', '/alarms', '/access-keys', '/usage', '/audit', '/api', '/settings', '/admin/health', '/admin/cluster', `/admin/cluster/${node}`, '/admin/projects', '/admin/events', '/nothing',
   ];
 }
 

@@ -3,7 +3,7 @@ import { groupLabel } from '../lib/subscription';
 import { latest, over, type Range } from './figures';
 import { overlay } from '../live/patch';
 import { json } from './http';
-import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, HealthReport, Job, Project, Queue, QueueList, QuotaList, SharedTopic, Tag } from './types';
+import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, HealthReport, Job, Project, ProjectState, Queue, QueueList, QuotaList, ServiceHealth, SharedTopic, Tag } from './types';
 
 // The first member of a key says what has to change for the answer to change; the live
 // events go by it.
@@ -104,7 +104,7 @@ export const listKeys = (project: string) =>
 
 /** showProjectState is the only request of a project that succeeds while the project is frozen. */
 export const showProjectState = (project: string) =>
-  queryOptions({ queryKey: ['state', project], queryFn: ({ signal }) => json<{ frozen: boolean; held: boolean }>(project, { method: 'GET', path: '/state' }, { signal }) });
+  queryOptions({ queryKey: ['state', project], queryFn: ({ signal }) => json<ProjectState>(project, { method: 'GET', path: '/state' }, { signal }) });
 
 export const showQuota = (project: string) =>
   queryOptions({
@@ -149,6 +149,13 @@ export const showCluster = () =>
     retry: false,
   });
 
+export const showServiceHealth = () =>
+  queryOptions({
+    queryKey: ['projects', 'health'],
+    queryFn: ({ signal }) => json<ServiceHealth>('', { method: 'GET', path: '/admin/v1/health' }, { signal: AbortSignal.any([signal, AbortSignal.timeout(healthTimeout)]) }),
+    retry: false,
+  });
+
 export const showProjectUsage = (id: string) =>
   queryOptions({
     queryKey: ['dry', id, 'usage'],
@@ -158,7 +165,7 @@ export const showProjectUsage = (id: string) =>
 export const showUsage = (project: string) =>
   queryOptions({
     queryKey: ['quota', project, 'all'],
-    queryFn: ({ signal }) => json<QuotaList>(project, { method: 'GET', path: '/quotas', query: { include_storage: 'true', include_topics: 'true' } }, { signal }),
+    queryFn: ({ signal }) => json<QuotaList>(project, { method: 'GET', path: '/quotas', query: { include_storage: 'true', include_topics: 'true', include_limits: 'true', include_rates: 'true' } }, { signal }),
   });
 
 export const listProjects = () =>
@@ -167,7 +174,7 @@ export const listProjects = () =>
     queryFn: async ({ signal }) => {
       const all: Project[] = [];
       for (let cursor: string | undefined, page = 0; page < 20; page++) {
-        const found = await json<{ projects: Project[]; next?: string }>('', { method: 'GET', path: '/admin/v1/projects', query: { limit: 200, cursor } }, { signal });
+        const found = await json<{ projects: Project[]; next?: string }>('', { method: 'GET', path: '/admin/v1/projects', query: { include_health: 'true', limit: 200, cursor } }, { signal });
         all.push(...found.projects);
         cursor = found.next;
         if (!cursor) break;

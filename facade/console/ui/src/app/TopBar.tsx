@@ -1,9 +1,8 @@
-import { useQuery } from '@tanstack/react-query';
 import { useNavigate } from 'react-router';
-import { listAlarms } from '../api/queries';
 import { useT } from '../i18n';
 import { pollSeconds, useLive } from '../live/live';
 import { Icon, Logo, Menu } from '../plain';
+import { IssueBell } from './IssueBell';
 import { useFollow } from './nav';
 import { usePreferences } from './preferences';
 import { useWho } from './session';
@@ -19,10 +18,6 @@ interface Props {
 export function TopBar({ navigation, onNavigation, onPalette, onHelp }: Props) {
   const t = useT();
   const follow = useFollow();
-  const { project } = useWho();
-  const alarms = useQuery(listAlarms(project.id));
-  const firing = alarms.data?.alarms.filter((a) => a.status === 'firing').length ?? 0;
-  const ringing = t('top.alarms', { n: firing });
   return (
     <header className="bar">
       <button type="button" className="bar-button" aria-label={t(navigation ? 'nav.close' : 'nav.open')} aria-expanded={navigation} aria-controls={navigation ? 'side' : undefined} onClick={onNavigation}><Icon name="menu" /></button>
@@ -32,7 +27,7 @@ export function TopBar({ navigation, onNavigation, onPalette, onHelp }: Props) {
       </button>
       <Projects />
       <LiveButton />
-      <a className="bar-button" {...follow('/alarms')} aria-label={ringing} title={ringing}><Icon name="notification" />{firing > 0 && <span className="bar-mark" />}</a>
+      <IssueBell />
       <Display />
       <Person onHelp={onHelp} />
     </header>

@@ -18,6 +18,7 @@ const others: Record<string, () => Promise<{ default: ComponentType }>> = {
   audit: () => import('../pages/Audit'),
   api: () => import('../pages/Reference'),
   settings: () => import('../pages/Settings'),
+  'admin/health': () => import('../pages/admin/ServiceHealth'),
   'admin/cluster': () => import('../pages/admin/Cluster'),
   'admin/cluster/:node': () => import('../pages/admin/Node'),
   'admin/projects': () => import('../pages/admin/Projects'),

@@ -16,11 +16,15 @@ const grants: Record<Role, Permission[]> = {
   operator: ['operate'],
 };
 
+const hasRoleWith = (project: Session['projects'][number], p: Permission) => project.roles.some((r) => grants[r]?.includes(p));
+
 export interface Who {
   session: Session;
   project: Session['projects'][number];
   /** Whether the caller has a permission in this project, or on one of its queues. */
   can: (p: Permission) => boolean;
+  /** Whether the caller has a permission in the whole project, as alarms, quotas and access keys require. */
+  canInProject: (p: Permission) => boolean;
   operator: boolean;
   choose: (project: string) => void;
   expired: boolean;
@@ -100,7 +104,8 @@ export function SessionProvider({ session, look, children }: Props) {
       session,
       project,
       expired,
-      can: (p) => project.roles.some((r) => grants[r]?.includes(p)) || Object.values(project.queues ?? {}).some((given) => given.includes(p)),
+      canInProject: (p) => hasRoleWith(project, p),
+      can: (p) => hasRoleWith(project, p) || Object.values(project.queues ?? {}).some((given) => given.includes(p)),
       operator: session.operator ?? session.projects.some((p) => p.roles.includes('operator')),
       choose: (id) => {
         localStorage.setItem(remembered, id);

@@ -10,10 +10,11 @@ import { health } from './health';
 import { outcomes } from './outcomes';
 import { project } from './project';
 import { queues } from './queues';
+import { service } from './service';
 import { signin } from './signin';
 import { sqs } from './sqs';
 import { subscriptions } from './subscriptions';
 import { targets } from './targets';
 import { topics } from './topics';
 
-export const messages = { ...frame, ...access, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...subscriptions, ...delivery, ...outcomes, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
+export const messages = { ...frame, ...access, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...subscriptions, ...delivery, ...outcomes, ...project, ...cluster, ...service } satisfies Record<string, readonly [en: string, fr: string]>;

@@ -4,7 +4,7 @@ export const sqs = {
   'sqs.dlqmissing': ['This queue was deleted, so dead letters stay here. Recreate it, or choose another.', 'Cette file a été supprimée : les lettres mortes restent ici. Recréez-la, ou choisissez-en une autre.'],
   'sqs.dlqtext': ['SQS messages move there after {n, plural, one {# receive} other {# receives}}.', 'Les messages SQS y sont déplacés après {n, plural, one {# réception} other {# réceptions}}.'],
   'sqs.sources': ['Dead-letter queue of', 'File de lettres mortes de'],
-  'sqs.depth': ['{n, number} in {name}', '{n, number} dans {name}'],
+  'sqs.depth': ['{name} ({n, plural, =0 {empty} other {# from all sources}})', '{name} ({n, plural, =0 {vide} other {# toutes sources confondues}})'],
   'sqs.redrive': ['Redrive to source', 'Relancer vers la source'],
   'sqs.delay': ['Delivery delay (s)', 'Délai de livraison (s)'],
   'connect.title': ['Connect', 'Connexion'],

@@ -7,7 +7,7 @@ export const subscriptions = {
   'redrive.group@subscription': ['Source subscription', 'Abonnement source'],
   'redrive.grouphint@subscription': ['Delivered to this subscription only, ahead of its backlog.', 'Livrés à ce seul abonnement, avant son arriéré.'],
   'redrive.queuehint@subscription': ['Delivered to every subscription.', 'Livrés à tous les abonnements.'],
-  'job.group@subscription': ['the subscription', 'l’abonnement'],
+  'job.group@subscription': ['the subscription {group}', 'l’abonnement {group}'],
   'settle.skiptext@subscription': ['Subscription {group} will no longer receive message {n}, and no dead letter will be kept. Other subscriptions are not affected.', 'L’abonnement {group} ne recevra plus le message {n}, et aucune lettre morte ne sera conservée. Les autres abonnements ne sont pas affectés.'],
   'settle.deadtext@subscription': ['Message {n} will be dead-lettered for subscription {group}. You can redrive it later.', 'Le message {n} sera mis en lettre morte pour l’abonnement {group}. Vous pourrez le relancer.'],
   'alarms.allgroups@subscription': ['all subscriptions', 'tous les abonnements'],

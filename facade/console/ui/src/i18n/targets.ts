@@ -25,6 +25,8 @@ export const targets = {
   'http.secret': ['Signing secret', 'Secret de signature'],
   'http.secrethint': ['Signs requests as in Standard Webhooks. Copy it now; it is not shown again.', 'Signe les requêtes selon Standard Webhooks. Copiez-le maintenant ; il ne sera plus affiché.'],
   'http.keepsecret': ['Leave empty to keep the current secret.', 'Laisser vide pour garder le secret actuel.'],
+  'http.replacessecret': ['This replaces the current secret. The endpoint must accept the new one.', 'Ceci remplace le secret actuel. Le destinataire doit accepter le nouveau.'],
+  'http.newurlsecret': ['The URL has changed, so this replaces the current secret. To keep that secret, enter it here.', 'L’URL a changé, donc ceci remplace le secret actuel. Pour le conserver, saisissez-le ici.'],
   'http.badsecret': ['Enter 16 to 256 characters.', 'Saisissez de 16 à 256 caractères.'],
   'http.authorization': ['Authorization header', 'En-tête Authorization'],
   'http.authorizationhint': ['Sent with each request. It is not shown again.', 'Envoyé avec chaque requête. Il ne sera plus affiché.'],

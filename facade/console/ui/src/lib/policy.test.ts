@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
-import { parseTopicARN, withStatement } from './policy';
+import { parseTopicARN, sharedKind } from './policy';
 
-test('a grant keeps the other statements of a policy', () => {
-  const statements = (policy: string) => (JSON.parse(withStatement(policy, { Sid: 'new' })) as { Statement: { Sid: string }[] }).Statement.map((s) => s.Sid);
-  expect(statements('')).toEqual(['new']);
-  expect(statements('{"Statement": {"Sid": "a"}}')).toEqual(['a', 'new']);
-  expect(statements('{"Statement": [{"Sid": "a"}, {"Sid": "b"}]}')).toEqual(['a', 'b', 'new']);
+test('an ARN names a queue or a topic, with or without a region', () => {
+  const arns = ['arn:aws:sqs:local-1:111122223333:jobs.fifo', 'arn:aws:sns::111122223333:events', 'arn:aws:sqs::111122223333:jobs*', 'jobs'];
+  expect(arns.map(sharedKind)).toEqual(['queue', 'topic', undefined, undefined]);
 });
 
 test('only the ARN of a topic is accepted', () => {

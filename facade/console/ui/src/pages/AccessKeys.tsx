@@ -17,9 +17,10 @@ import type { AccessKey, AccessKeyWithSecret, NewAccessKey, Role } from '../api/
 import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { useT, type T } from '../i18n';
 import { endOfSecret, hasExpired, rotationOverlap, sendsOnly } from '../lib/accesskey';
 import { randomID } from '../lib/browser';
+import { sharedKind } from '../lib/policy';
 import { displayName } from '../lib/queuekind';
 import { useLive } from '../live/live';
 import { Dialog } from '../parts/dialog';
@@ -34,7 +35,7 @@ import { marked, wrongDecimal } from '../parts/wrong';
 export default function AccessKeys() {
   const t = useT();
   return (
-    <Needs permission="manage" header={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} />}>
+    <Needs permission="manage" inProject header={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} />}>
       <Keys />
     </Needs>
   );
@@ -63,7 +64,7 @@ function Keys() {
         pageHeader={<PageHeader title={t('nav.keys')} description={t('keys2.lead')} counter={keys.data ? `(${keys.data.total})` : ''} actions={<Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button>} />}
         columnDefinitions={[
           { id: 'id', header: t('keys2.id'), isRowHeader: true, minWidth: 200, cell: (k) => <><span className="cell">{k.id}</span>{k.description && <Box color="text-body-secondary"><Visible text={k.description} /></Box>}</> },
-          { id: 'may', header: t('keys2.may'), minWidth: 160, cell: (k) => <>{may(k)}{k.basic_auth && <Box color="text-body-secondary">{t('keys2.basic')}</Box>}</> },
+          { id: 'may', header: t('keys2.may'), minWidth: 160, cell: (k) => <><span className="breakable">{may(k)}</span>{k.basic_auth && <Box color="text-body-secondary">{t('keys2.basic')}</Box>}</> },
           { id: 'created', header: t('keys2.created'), minWidth: 170, cell: (k) => (k.deletable ? <><Time at={k.created_at} /> <Box color="text-body-secondary">{t('keys2.by', { name: k.created_by })}</Box></> : t('keys2.fixed')) },
           { id: 'used', header: t('keys2.used'), minWidth: 150, cell: (k) => <Time at={k.last_used_at} /> },
           { id: 'expires', header: t('keys2.expires'), minWidth: 150, cell: (k) => (k.expires_at ? <>{hasExpired(k, keys.dataUpdatedAt) && <div><StatusIndicator type="error">{t('keys2.expired')}</StatusIndicator></div>}<Time at={k.expires_at} /></> : t('keys2.never')) },
@@ -155,6 +156,21 @@ const permissions = ['observe', 'produce', 'consume', 'inspect', 'manage'] as co
 const namePrefix = /^(topic:[\w.-]{0,80}|[\w.-]{1,80})\*$/;
 const mostQueues = 50;
 
+const entries = (text: string) => [...new Set(text.split(/[\s,]+/).filter(Boolean))];
+
+/** The permissions that a key can have on a queue or topic of another project. */
+const sharedPermissions = { queue: ['observe', 'produce', 'consume'], topic: ['produce'] } as const;
+
+function wrongARNs(t: T, arns: string[], chosen: readonly string[]): string {
+  for (const arn of arns) {
+    const kind = sharedKind(arn);
+    if (!kind) return t('keys2.badarn', { arn });
+    const allowed: readonly string[] = sharedPermissions[kind];
+    if (chosen.some((p) => !allowed.includes(p))) return t('keys2.arnpermissions', { arn, list: sharedPermissions[kind].map((p) => t(`perm.${p}`)).join(', ') });
+  }
+  return '';
+}
+
 function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k: AccessKeyWithSecret) => void }) {
   const t = useT();
   const project = useProject();
@@ -165,19 +181,21 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
   const [chosenRoles, setRoles] = useState<readonly string[]>(['producer', 'consumer']);
   const [chosenQueues, setQueues] = useState<readonly string[]>([]);
   const [prefixText, setPrefixText] = useState('');
+  const [arnText, setARNText] = useState('');
   const [chosen, setChosen] = useState<readonly string[]>(['produce']);
   const expiry = useExpiry();
   const [basicAuth, setBasicAuth] = useState(false);
   // With this key, a retry after a lost answer gets the access key that the first attempt has created.
   const [idempotencyKey] = useState(randomID);
-  const prefixes = [...new Set(prefixText.split(/[\s,]+/).filter(Boolean))];
+  const [prefixes, arns] = [entries(prefixText), entries(arnText)];
   const badPrefix = prefixes.find((prefix) => !namePrefix.test(prefix));
-  const granted = [...chosenQueues, ...prefixes];
+  const granted = [...chosenQueues, ...prefixes, ...arns];
   const errors = {
     description: description.length > 160 && t('wrong.long', { n: description.length, most: 160 }),
     rights: (scope === 'project' ? chosenRoles : chosen).length === 0 && t('keys2.chooseone'),
     queues: scope === 'queues' && granted.length > mostQueues && t('keys2.toomany', { most: mostQueues }),
     prefixes: scope === 'queues' && badPrefix && t('keys2.badprefix', { prefix: badPrefix }),
+    arns: scope === 'queues' && wrongARNs(t, arns, chosen),
     days: expiry.error,
   };
   const blocked = marked(t, ...Object.values(errors)) || (scope === 'queues' && granted.length === 0 && t('keys2.noqueues'));
@@ -218,6 +236,9 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
           <FormField label={t('keys2.queues')} errorText={errors.queues}><Multiselect filteringType="auto" selectedOptions={pick(queueOptions, chosenQueues)} options={queueOptions} onChange={(e) => setQueues(taken(e))} /></FormField>
           <FormField label={t('keys2.prefixes')} constraintText={t('keys2.prefixhint')} errorText={errors.prefixes}>
             <Input value={prefixText} placeholder="payments*" spellcheck={false} autoComplete={false} onChange={(e) => setPrefixText(e.detail.value)} />
+          </FormField>
+          <FormField label={t('keys2.arns')} constraintText={t('keys2.arnhint')} errorText={errors.arns && <span className="breakable">{errors.arns}</span>}>
+            <Input value={arnText} placeholder="arn:aws:sqs:local-1:111122223333:orders" spellcheck={false} autoComplete={false} onChange={(e) => setARNText(e.detail.value)} />
           </FormField>
           <FormField label={t('keys2.permissions')} errorText={errors.rights}><Multiselect selectedOptions={pick(permissionOptions, chosen)} options={permissionOptions} onChange={(e) => setChosen(taken(e))} /></FormField>
         </SpaceBetween>

@@ -1,11 +1,12 @@
 import { useState } from 'react';
+import type { Issue } from '../app/issues';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { displayName } from '../lib/queuekind';
 import { useGroupNames } from '../parts/groupname';
-import { Bell, Flow, HealthMark, Reason, remedy, TargetError } from '../parts/health';
-import { Ago, To } from '../parts/text';
-import { Button } from '../plain';
+import { Bell, Flow, HealthMark, Holder, Reason, remedy, TargetError } from '../parts/health';
+import { Ago, To, Visible } from '../parts/text';
+import { Button, StatusIndicator } from '../plain';
 import type { Concern } from './overview';
 
 const pageSize = 20;
@@ -35,6 +36,22 @@ export function Attention({ concerns }: { concerns: Concern[] }) {
   );
 }
 
+/** Issues lists the problems that belong to no group. */
+export function Issues({ issues }: { issues: Issue[] }) {
+  const t = useT();
+  const [limit, setLimit] = useState(pageSize);
+  return (
+    <>
+      <ul className="issues" aria-label={t('overview.issues')}>
+        {issues.slice(0, limit).map(({ id, level, text, path, page }) => (
+          <li key={id}><StatusIndicator type={level}><Visible text={text} /></StatusIndicator> <To path={path} label={`${t(page)}: ${text}`}>{t(page)}</To></li>
+        ))}
+      </ul>
+      {issues.length > limit && <Button onClick={() => setLimit(limit + pageSize)}>{t('action.more')}</Button>}
+    </>
+  );
+}
+
 function ConcernRow({ queue, group, alarms }: Concern) {
   const t = useT();
   const f = useFormat();
@@ -45,7 +62,7 @@ function ConcernRow({ queue, group, alarms }: Concern) {
     <tr>
       <td>{troubled ? <HealthMark health={troubled.health} alarms={alarms} /> : <span className="health"><Bell alarms={alarms} /> {t('health.alarm')}</span>}</td>
       <th scope="row">{displayName(queue)}{group && ` / ${name(group)}`}</th>
-      <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> {troubled.health_reason === 'target_failing' ? <TargetError group={troubled} /> : <div><Flow group={troubled} /></div>}</> : alarms.join(', ')}</td>
+      <td className="concern-reason">{troubled ? <><Reason queue={queue} group={troubled} /> {troubled.health_reason === 'target_failing' ? <TargetError group={troubled} /> : <div><Flow group={troubled} /></div>}<Holder group={troubled} /></> : alarms.join(', ')}</td>
       <td data-label={t('queues.backlog')}>{f.count(group?.available_messages)}</td>
       <td data-label={t('queues.oldest')}>{f.duration(group?.oldest)}</td>
       <td data-label={t('overview.since')}>{troubled?.health_since ? <Ago at={troubled.health_since} /> : '–'}</td>

@@ -6,7 +6,7 @@ import { Needs } from '../parts/states';
 export default function Audit() {
   const t = useT();
   return (
-    <Needs permission="manage" header={<PageHeader title={t('nav.audit')} description={t('audit.lead')} />}>
+    <Needs permission="manage" inProject header={<PageHeader title={t('nav.audit')} description={t('audit.lead')} />}>
       <AuditTable service={false} />
     </Needs>
   );

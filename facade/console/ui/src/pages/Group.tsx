@@ -8,6 +8,7 @@ import { listGroups, showLatest, showQueue } from '../api/queries';
 import type { Group, Queue } from '../api/types';
 import { listOf, placeOf } from '../app/nav';
 import { PageHeader, type Crumb } from '../app/page';
+import { useProjectQuery } from '../app/projectquery';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { SubscriptionWording, useT } from '../i18n';
@@ -24,6 +25,7 @@ import { Consumers } from './Consumers';
 import { Failures } from './Failures';
 import { GroupActions } from './group/Actions';
 import { Delivery } from './group/Delivery';
+import { FailingMessages } from './group/FailingMessages';
 import { InFlight } from './group/InFlight';
 import { Outcomes } from './group/Outcomes';
 import { Routing, TargetFailure } from './group/Routing';
@@ -58,7 +60,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
   const live = useLive();
   const { can, project } = useWho();
   const only = useOnly();
-  const latest = useQuery({ ...showLatest(project.id, queue.id), refetchInterval: live.every(10_000) });
+  const latest = useProjectQuery({ ...showLatest(project.id, queue.id), refetchInterval: live.every(10_000) });
   const health = useHealth(queue.id).of(queue);
   const status = health.groups.find((g) => g.id === group.id);
   const drain = latest.data?.get(queue.id)?.drain.get(group.id);
@@ -93,6 +95,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
           { label: t('groups.drain'), value: (drain ?? 0) >= neverDrained ? t('groups.growing') : f.duration(drain) },
         ]}
       />
+      {status?.failing_messages && <FailingMessages queue={queue} group={group} failing={status.failing_messages} />}
       {can('inspect') && <Failures queue={queue} group={group} />}
       {(group.target || group.filter) && <Routing queue={queue} group={group} />}
       <div className="two even">

@@ -12,7 +12,7 @@ import { applyDefinitions, maxFileSize, type Applied, type Extra } from '../api/
 import { ApiError } from '../api/http';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
-import { useT } from '../i18n';
+import { useT, type T } from '../i18n';
 import { Dialog } from '../parts/dialog';
 import { Failure } from '../parts/states';
 import { unpreviewed } from '../parts/wrong';
@@ -94,6 +94,18 @@ function Extras({ all }: { all: Extra[] }) {
   );
 }
 
+/** maxNamed limits the names in the result of a prune. */
+const maxNamed = 10;
+
+/** pruned describes what a prune has removed. */
+function pruned(t: T, { extra = [] }: Applied): string[] {
+  return (['delete', 'reset'] as const).flatMap((action) => {
+    const names = extra.filter((e) => e.action === action).map((e) => (e.field ? `${e.name} (${e.field})` : e.name));
+    const list = [...names.slice(0, maxNamed), ...(names.length > maxNamed ? ['…'] : [])].join(', ');
+    return names.length > 0 ? [t(`definitions.pruned.${action}`, { count: names.length, list })] : [];
+  });
+}
+
 /** ImportDefinitions previews a definitions file with a dry run, and then applies it. */
 export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const t = useT();
@@ -105,6 +117,7 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const [deleteMessages, setDeleteMessages] = useState(false);
   const [adopting, setAdopting] = useState(false);
   const [owner, setOwner] = useState('');
+  const [rejected, setRejected] = useState(false);
   const preview = useMutation({
     mutationFn: async ({ chosen, prune, adopt }: { chosen: Blob; prune: boolean; adopt: string | undefined }) => {
       if (chosen.size > maxFileSize) throw new ApiError(400, '', t('definitions.large'), '');
@@ -119,6 +132,7 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const choose = (chosen: Blob | undefined, prune = false, adopt = adopting) => {
     setChoices(choices + 1);
     setDeleteMessages(false);
+    setRejected(false);
     if (chosen) preview.mutate({ chosen, prune, adopt: adoption(adopt) });
     else preview.reset();
   };
@@ -127,12 +141,15 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const prune = data?.plan.prune;
   const holders = prune ? extra.filter((e) => e.messages > 0).length : 0;
   const stale = preview.variables?.adopt !== adoption(adopting);
-  const blocked = !file ? t('definitions.nofile') : stale ? t('definitions.stale') : unpreviewed(t, { data, error }) || (holders > 0 && !deleteMessages && t('definitions.unconfirmed'));
+  const blocked = !file ? t('definitions.nofile') : stale ? t('definitions.stale') : rejected ? t('definitions.outdated') : unpreviewed(t, { data, error }) || (holders > 0 && !deleteMessages && t('definitions.unconfirmed'));
   const run = async () => {
     try {
       const result = await applyDefinitions(project, data!.file, { prune, deleteMessages, adopt: adoption(adopting), onProgress: setRemaining });
       const total = counts(result);
-      flash({ type: total['differs'] || result.warnings.length > 0 ? 'warning' : 'success', content: lines([t('definitions.applied', total), ...result.warnings]) });
+      flash({ type: total['differs'] || result.warnings.length > 0 ? 'warning' : 'success', content: lines([t('definitions.applied', total), ...(prune ? pruned(t, result) : []), ...result.warnings]) });
+    } catch (err) {
+      setRejected(err instanceof ApiError && err.status === 400);
+      throw err;
     } finally {
       setRemaining(0);
       await client.invalidateQueries();
@@ -172,6 +189,7 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
       )}
       {holders > 0 && <Checkbox checked={deleteMessages} onChange={(e) => setDeleteMessages(e.detail.checked)}>{t('definitions.deleteMessages', { count: holders })}</Checkbox>}
       {data && <Preview plan={data.plan} />}
+      {file && !stale && <Button formAction="none" iconName="refresh" loading={preview.isPending} onClick={() => choose(file, preview.variables?.prune)}>{t('definitions.refresh')}</Button>}
     </Dialog>
   );
 }

@@ -2,15 +2,16 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
 import { useNavigate } from 'react-router';
 import { largest } from '../api/health';
-import { auditPage, listAlarms, listQueues, showLatest, showUsage } from '../api/queries';
+import { auditPage, listAlarms, listQueues, showLatest } from '../api/queries';
 import type { AuditRecord } from '../api/types';
+import { useIssues } from '../app/issues';
 import { PageHeader } from '../app/page';
+import { useProjectQuery } from '../app/projectquery';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
 import { who } from '../lib/actor';
 import { changesOf, isCreation, labelKey, nameIn, queuesOf, type Names } from '../lib/audit';
-import { pressure, quotasOf } from '../lib/quota';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
@@ -18,7 +19,7 @@ import { useQueueName } from '../parts/queuename';
 import { AllClear, Empty, Failure, Skeleton, useOnly } from '../parts/states';
 import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
-import { Attention } from './Attention';
+import { Attention, Issues } from './Attention';
 import { concerns, missingQueues } from './overview';
 import { rows } from './queues';
 
@@ -30,19 +31,22 @@ export default function Overview() {
   const f = useFormat();
   const go = useNavigate();
   const live = useLive();
-  const { can, project } = useWho();
+  const { can, canInProject, project } = useWho();
+  const observer = canInProject('observe');
   const only = useOnly();
   const queues = useQuery(listQueues(project.id));
-  const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
-  const alarms = useQuery(listAlarms(project.id));
-  const quota = useQuery({ ...showUsage(project.id), refetchInterval: live.every(10_000) });
+  const latest = useProjectQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
+  const alarms = useProjectQuery(listAlarms(project.id));
+  const { others: issues, answers } = useIssues(10_000);
   const health = useHealth();
   // Whoever begins with the guide keeps it until it is closed.
   const [guided, setGuided] = useState<boolean | null>(null);
 
-  const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms), [queues.data, health.of, latest.data, alarms.data]);
-  const list = useMemo(() => concerns([...all, ...rows(missingQueues(health.answer.data), health.of, undefined, alarms.data?.alarms)]), [all, health.answer.data, health.of, alarms.data]);
-  const tight = quotasOf(quota.data).filter(pressure);
+  // A muted alarm is one of the issues, so its groups are not listed for it.
+  const unmuted = useMemo(() => alarms.data?.alarms.filter((a) => a.status !== 'muted'), [alarms.data]);
+  const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, unmuted), [queues.data, health.of, latest.data, unmuted]);
+  const list = useMemo(() => concerns([...all, ...rows(missingQueues(health.answer.data), health.of, undefined, unmuted)]), [all, health.answer.data, health.of, unmuted]);
+  const count = list.length + issues.length;
   const unavailable = [health.answer, latest, alarms].some((q) => q.isError || (q.isPending && q.errorUpdateCount > 0));
   const unknown = all.filter((r) => r.health === 'unknown').length;
 
@@ -85,27 +89,24 @@ export default function Overview() {
           { label: t('overview.rate'), value: `${f.short(sum((r) => r.sent))} / ${f.short(sum((r) => r.settled))}` },
         ]}
       />
-      <Container header={<Header variant="h2" counter={list.length > 0 ? `(${list.length})` : ''}>{t('overview.attention')}</Header>}>
+      <Container header={<Header variant="h2" counter={count > 0 ? `(${count})` : ''}>{t('overview.attention')}</Header>}>
         <SpaceBetween size="s">
           {unavailable && <StatusIndicator type="warning">{t('overview.unavailable')}</StatusIndicator>}
           {!unavailable && health.answer.isPending && <Skeleton lines={2} />}
           {list.length > 0 && <Attention concerns={list} />}
           {!unavailable && health.answer.data && (unknown > 0
             ? <StatusIndicator type="unknown">{t('overview.unknown', { n: unknown })}</StatusIndicator>
-            : list.length === 0 && tight.length === 0 && <AllClear answers={[queues, health.answer, latest, alarms, quota]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
-          {tight.map((q) => {
-            const write = q.kind === 'storage' ? f.bytes : f.count;
-            return <div key={q.kind} className="problem"><StatusIndicator type={pressure(q)!}>{t(`overview.quota.${q.kind}`, { used: write(q.used), quota: write(q.quota) })}</StatusIndicator> <To path="/usage">{t('nav.usage')}</To></div>;
-          })}
+            : count === 0 && <AllClear answers={[queues, health.answer, ...(observer ? [latest] : []), ...answers]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
+          {issues.length > 0 && <Issues issues={issues} />}
         </SpaceBetween>
       </Container>
       <div className="wide-left">
-        {!empty && (
+        {!empty && observer && (
           <Suspense fallback={<Skeleton lines={6} />}>
             <Top rows={all} />
           </Suspense>
         )}
-        {can('manage') && <Recent queues={all.length} />}
+        {canInProject('manage') && <Recent queues={all.length} />}
       </div>
     </SpaceBetween>
   );

@@ -16,6 +16,7 @@ import { listTags } from '../api/tags';
 import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
 import { useNarrow, usePreferences } from '../app/preferences';
+import { useProjectQuery } from '../app/projectquery';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
@@ -82,11 +83,11 @@ export default function Queues() {
   const shown = preferences.queueColumns ?? usual;
 
   const queues = useQuery(listQueues(project.id));
-  const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
+  const latest = useProjectQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const health = useHealth();
-  const alarms = useQuery(listAlarms(project.id));
-  const quota = useQuery(showQuota(project.id));
-  const tags = useQuery({ ...listTags(project.id), enabled: queues.isSuccess });
+  const alarms = useProjectQuery(listAlarms(project.id));
+  const quota = useProjectQuery(showQuota(project.id));
+  const tags = useProjectQuery({ ...listTags(project.id), enabled: queues.isSuccess });
 
   const [text, setText] = useState(params.get('find') ?? '');
   const by = params.get('sort') as Column | null;

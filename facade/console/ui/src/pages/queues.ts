@@ -23,7 +23,7 @@ export function rows(queues: Queue[], healthOf: (queue: Queue) => QueueHealth, l
   };
   const all = new Map(queues.map((queue) => [queue.id, row(queue)]));
   for (const { name, status, targets } of alarms) {
-    if (status !== 'firing') continue;
+    if (status !== 'firing' && status !== 'muted') continue;
     for (const x of targets) if (x.status === 'firing') all.get(x.queue_id)?.alarms.push({ name, group: x.group_id ?? null });
   }
   return [...all.values()];

@@ -50,6 +50,13 @@ const day = 86_400;
 const comparisons = ['>', '>=', '<', '<='] as const;
 const severities = ['critical', 'major', 'minor', 'info'] as const;
 
+/** wrongResolve rejects a resolve threshold at which the alarm would fire. */
+function wrongResolve(t: T, resolve: number, comparison: string, threshold: number): string {
+  if (!Number.isFinite(resolve)) return t('wrong.nan');
+  if (comparison.startsWith('>')) return resolve > threshold ? t('alarms.resolvemost', { threshold }) : '';
+  return resolve < threshold ? t('alarms.resolveleast', { threshold }) : '';
+}
+
 interface Props {
   alarm: Alarm | null;
   /** What a new alarm begins with. Without a threshold it gets one above what was measured. */
@@ -72,6 +79,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const [comparison, setComparison] = useState<NewAlarm['comparison']>((from?.comparison as NewAlarm['comparison'] | undefined) ?? '>');
   const [typed, setThreshold] = useState(from?.threshold === undefined ? undefined : String(from.threshold));
   const [seconds, setSeconds] = useState(String(from?.for_seconds ?? 60));
+  const [resolve, setResolve] = useState(String(from?.resolve_threshold ?? ''));
+  const [resolveSeconds, setResolveSeconds] = useState(String(from?.resolve_for_seconds || ''));
   const [severity, setSeverity] = useState<(typeof severities)[number]>(from?.severity ?? 'major');
   const [where, setWhere] = useState(alarm?.queue_id ?? queue?.id ?? '');
   const [group, setGroup] = useState(from?.group_id ?? '');
@@ -107,8 +116,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     severity,
     enabled,
     ...(alarm?.description ? { description: alarm.description } : {}),
-    ...(alarm?.resolve_threshold != null ? { resolve_threshold: alarm.resolve_threshold } : {}),
-    ...(alarm?.resolve_for_seconds ? { resolve_for_seconds: alarm.resolve_for_seconds } : {}),
+    ...(resolve ? { resolve_threshold: Number(resolve) } : {}),
+    ...(resolveSeconds ? { resolve_for_seconds: Number(resolveSeconds) } : {}),
     ...(where ? { queue_id: where } : {}),
     ...(grouped && group ? { group_id: group } : {}),
     ...(url || others.length > 0 ? { webhooks: [...(url ? [{ url, ...(secret ? { secret } : {}) }] : []), ...others] } : {}),
@@ -119,6 +128,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     name: name.trim() === '' ? t('wrong.empty') : name.length > 64 ? t('wrong.long', { n: name.length, most: 64 }) : '',
     threshold: threshold !== '' && Number.isFinite(Number(threshold)) ? '' : t('wrong.nan'),
     seconds: wrongDecimal(t, seconds, 0, day),
+    resolve: resolve && wrongResolve(t, Number(resolve), comparison, Number(threshold)),
+    resolveSeconds: resolveSeconds && wrongDecimal(t, resolveSeconds, 0, day),
     url: url !== '' && !isURL(url) && t('http.badurl'),
     secret: url !== '' && !isSecret(secret, stored),
   };
@@ -133,7 +144,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const rule = { comparison, threshold: body.threshold, hold: body.for_seconds ?? 0, resolve: body.resolve_threshold ?? null, calm: body.resolve_for_seconds ?? 0 };
   const { times: estimated, now } = preview.count(rule);
   const recorded = useRecordedFirings(alarm);
-  const unchanged = (['metric', 'comparison', 'threshold', 'for_seconds', 'queue_id', 'group_id'] as const).every((field) => (body[field] ?? null) === alarm?.[field]);
+  const unchanged = (['metric', 'comparison', 'threshold', 'for_seconds', 'resolve_threshold', 'queue_id', 'group_id'] as const).every((field) => (body[field] ?? null) === alarm?.[field]) && rule.calm === alarm?.resolve_for_seconds;
   const times = unchanged ? Math.max(estimated, recorded) : estimated;
   const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: displayName(q) }))];
   const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
@@ -149,6 +160,10 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
         </FormField>
         <NumberField label={t('alarms.threshold')} error={suggesting ? '' : errors.threshold} value={threshold} onFocus={() => pin({ subject, value: threshold })} onBlur={() => threshold === '' && pin(undefined)} onChange={setThreshold} />
         <NumberField label={t('alarms.seconds')} error={errors.seconds} value={seconds} onChange={setSeconds} />
+      </div>
+      <div className="pair">
+        <NumberField label={t('alarms.resolve')} error={errors.resolve} value={resolve} placeholder={t('alarms.asthreshold')} onChange={setResolve} />
+        <NumberField label={t('alarms.resolveseconds')} error={errors.resolveSeconds} value={resolveSeconds} placeholder="0" onChange={setResolveSeconds} />
       </div>
       <div className="pair">
         <FormField label={t('alarms.queue')}>
@@ -177,7 +192,7 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
       <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')} errorText={errors.url}>
         <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value.trim())} />
       </FormField>
-      {url !== '' && <SecretField value={secret} stored={stored} onChange={setSecret} />}
+      {url !== '' && <SecretField value={secret} stored={stored} newURL={!stored && Boolean(alarm?.webhooks.length)} onChange={setSecret} />}
       {url === '' && others.length === 0 && <Alert type="warning">{t('alarms.nobodytold')}</Alert>}
       <Checkbox checked={enabled} onChange={(e) => setEnabled(e.detail.checked)}>{t('alarms.enabled')}</Checkbox>
     </Dialog>

@@ -23,7 +23,7 @@ import { AlarmForm, metricName } from './alarmform';
 import { Dialog } from './dialog';
 import { Place } from './groupname';
 import { useQueueName } from './queuename';
-import { Empty, Failure, Skeleton, useOnly } from './states';
+import { Empty, Failure, Needs, Skeleton, useOnly } from './states';
 import { Table } from './table';
 import { Time, To, Visible } from './text';
 
@@ -55,6 +55,11 @@ function AlarmState({ alarm: a }: { alarm: Alarm }) {
 
 /** AlarmTable shows the alarms of the project, or those that concern a queue. */
 export function AlarmTable({ queue }: { queue?: Queue }) {
+  const t = useT();
+  return <Needs permission="observe" inProject header={!queue && <PageHeader title={t('nav.alarms')} description={t('alarms.lead')} />}><List queue={queue} /></Needs>;
+}
+
+function List({ queue }: { queue?: Queue }) {
   const t = useT();
   const f = useFormat();
   const locale = useLocale();

@@ -12,7 +12,7 @@ import { TimeChart, type Line, type Rule } from './chart';
 import { backlogLines, chartedGroups, flowLines, outcomeLines, outcomeMetrics } from './chartlines';
 import { useGroupNames } from './groupname';
 import { renewal, useRange } from './range';
-import { Failure } from './states';
+import { Failure, Needs } from './states';
 
 const AlarmForm = lazy(async () => ({ default: (await import('./alarmform')).AlarmForm }));
 
@@ -29,7 +29,11 @@ interface Props {
 }
 
 /** Charts are those of a queue, or of one of its groups. */
-export function Charts({ queue, health, group }: Props) {
+export function Charts(props: Props) {
+  return <Needs permission="observe" inProject><Drawn {...props} /></Needs>;
+}
+
+function Drawn({ queue, health, group }: Props) {
   const t = useT();
   const f = useFormat();
   const { can, project } = useWho();

@@ -17,7 +17,7 @@ export function Sources({ queue }: { queue: Queue }) {
   );
 }
 
-/** DeadLetterQueueLink links a source queue to its dead-letter queue, with the depth if it is known. */
+/** DeadLetterQueueLink links a source queue to its dead-letter queue, with the depth if it is known. The depth includes other sources' messages. */
 export function DeadLetterQueueLink({ id, name }: { id: string; name: string }) {
   const t = useT();
   const depth = useHealth(id).answer.data?.groups.find((g) => g.dead_letter_queue)?.available_messages;

@@ -5,7 +5,8 @@ import { listConsumers, listGroups, listSharedTopics } from '../api/queries';
 import type { Queue } from '../api/types';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { known, useT, type Key } from '../i18n';
+import { known, useT, type Key, type T } from '../i18n';
+import { who } from '../lib/actor';
 import { useLive } from '../live/live';
 import { Icon, StatusIndicator } from '../plain';
 import { GroupName } from './groupname';
@@ -27,6 +28,19 @@ export function HealthMark({ health, reason, alarms = [] }: { health: Health; re
   );
 }
 
+const serviceIcons: Record<string, (typeof icons)[Health]> = { ...icons, unavailable: 'error', full: 'error', rejecting: 'error' };
+
+/** healthName translates a health from the operator's report, in which a later version can add values. */
+export function healthName(t: T, health: string): string {
+  const key = `health.${health}`;
+  return known(key) ? t(key) : health;
+}
+
+/** ServiceMark shows a health from the operator's report. */
+export function ServiceMark({ health }: { health: string }) {
+  return <span className="health" data-health={health}><StatusIndicator type={serviceIcons[health] ?? 'warning'}>{healthName(useT(), health)}</StatusIndicator></span>;
+}
+
 export function Bell({ alarms }: { alarms: string[] }) {
   const label = useT()('overview.alarm', { name: alarms.join(', ') });
   return alarms.length > 0 && <span className="bell" role="img" aria-label={label} title={label}><Icon name="notification" /></span>;
@@ -37,12 +51,25 @@ export function Reason({ queue, group }: { queue: Queue; group: GroupHealth }) {
   const t = useT();
   const f = useFormat();
   const key = `reason.${group.health_reason}`;
+  const failing = group.health_reason === 'failing_message' ? group.failing_messages : undefined;
   return [
     group.health === 'discarding' && t('reason.discarding', { n: group.recently_discarded ?? 0 }),
     group.health === 'expiring' && t('reason.expired', { n: group.recently_expired ?? 0 }),
     group.missing_queue && t('reason.missing_queue'),
-    known(key) && t(key, { keys: group.blocked_keys, dead: group.dead_letters, retention: f.duration(queue.reservation * 60) }),
+    failing?.sequence
+      ? t('reason.failing_sequence', { n: failing.sequence, attempts: failing.attempts ?? 0, others: failing.count - 1 })
+      : known(key) && t(key, { keys: group.blocked_keys, dead: group.dead_letters, retention: f.duration(queue.reservation * 60) }),
   ].filter(Boolean).join(' · ');
+}
+
+/** Holder names the consumer that holds the messages of a stuck group. */
+export function Holder({ group: { held_since: since, holder, in_flight_messages: inFlight } }: { group: GroupHealth }) {
+  const t = useT();
+  const f = useFormat();
+  if (!since) return null;
+  const name = holder ? [who(t, holder.actor), holder.address && `(${holder.address})`].filter(Boolean).join(' ') : t('holder.unknown');
+  const held = t('holder.holds', { name, n: holder?.in_flight_messages ?? inFlight, since: f.moment(holder?.leased_since ?? since) });
+  return <div className="muted breakable" title={holder?.user_agent}><Visible text={holder?.leased_until ? `${held} ${t('holder.until', { until: f.moment(holder.leased_until) })}` : held} /></div>;
 }
 
 /** TargetError is the last error of a group's target, with the start of the endpoint's response. */
@@ -79,6 +106,7 @@ export function remedy(group: GroupHealth): { path: string; label: Key } {
   const queue = `/queues/${group.queue_id}`;
   if (group.missing_queue) return { path: '/queues/create', label: 'queues.create' };
   if (group.shared_topic) return { path: `${queue}?tab=settings`, label: 'remedy.shared' };
+  if (group.health_reason === 'failing_message' && group.failing_messages) return { path: `${queue}/groups/${group.id}`, label: 'remedy.failing' };
   if (group.health === 'suspended') return { path: `${queue}?tab=settings`, label: 'remedy.policy' };
   if (group.health === 'dead_letters') return { path: `${queue}?tab=dead${group.dead_letter_queue ? '' : `&group=${group.id}`}`, label: 'remedy.dead' };
   return { path: `${queue}/groups/${group.id}`, label: remedies[group.health] ?? 'remedy.consumers' };
@@ -97,6 +125,7 @@ export function Problem({ queue, group, linked }: { queue: Queue; group: GroupHe
       {group.health_since && <span className="muted">{t('overview.since')} <Ago at={group.health_since} /></span>}
       <Flow group={group} consumers={consumers} />
       {linked && !group.dead_letter_queue && <To path={path}>{t(label)}</To>}
+      <Holder group={group} />
     </div>
   );
 }

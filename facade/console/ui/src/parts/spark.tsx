@@ -1,6 +1,6 @@
-import { useQuery } from '@tanstack/react-query';
 import { useDeferredValue } from 'react';
 import { lastHour } from '../api/hour';
+import { useProjectQuery } from '../app/projectquery';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
@@ -19,7 +19,7 @@ function Drawn({ queue }: { queue: string }) {
   const t = useT();
   const f = useFormat();
   const live = useLive();
-  const found = useQuery({ ...lastHour(useProject(), queue), refetchInterval: live.every(60_000) });
+  const found = useProjectQuery({ ...lastHour(useProject(), queue), refetchInterval: live.every(60_000) });
   const values = sinceFirst(found.data ?? []);
   const known = values.filter((v) => v !== null);
   if (known.length === 0) return null;

@@ -62,16 +62,16 @@ export function NotFound() {
   );
 }
 
-/** Needs shows its children to those who have a permission, and tells others which they lack. */
-export function Needs({ permission, header, children }: { permission: Permission; header?: ReactNode; children: ReactNode }) {
+/** Needs shows its children to those who have a permission, and tells others which they lack. With `inProject`, single queues do not suffice. */
+export function Needs({ permission, inProject, header, children }: { permission: Permission; inProject?: boolean; header?: ReactNode; children: ReactNode }) {
   const t = useT();
-  const { can, operator, project } = useWho();
-  if (permission === 'operate' ? operator : can(permission)) return children;
+  const { can, canInProject, operator, project } = useWho();
+  if (permission === 'operate' ? operator : (inProject ? canInProject : can)(permission)) return children;
   return (
     <SpaceBetween size="l">
       {header}
       <Alert type="warning" header={t('state.nopermission')}>
-        {t('state.needs', { permission: t(`perm.${permission}`), roles: project.roles.join(', ') || t('state.none') })}
+        {t(can(permission) ? 'state.needsproject' : 'state.needs', { permission: t(`perm.${permission}`), roles: project.roles.join(', ') || t('state.none') })}
       </Alert>
     </SpaceBetween>
   );

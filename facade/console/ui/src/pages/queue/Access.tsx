@@ -11,12 +11,12 @@ import Textarea from '@cloudscape-design/components/textarea';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json } from '../../api/http';
-import { showQueue } from '../../api/queries';
-import type { PolicyTestResult, Queue } from '../../api/types';
+import type { PolicyTestResult, Queue, SharedUse } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
-import { grantTo, indented, isAccount, policyOf, policyRequest, withStatement, type SharedUse } from '../../lib/policy';
+import type { Request } from '../../lib/code';
+import { indented, isAccount, policyOf, policyRequest, shareRequest, type Grant } from '../../lib/policy';
 import { displayName, isTopic } from '../../lib/queuekind';
 import { Choice } from '../../parts/choice';
 import { Dialog } from '../../parts/dialog';
@@ -26,30 +26,31 @@ import { Visible } from '../../parts/text';
 import { marked } from '../../parts/wrong';
 import { policyProblem } from '../group/FilterFields';
 import type { TabProps } from './tabprops';
+import { Unshare } from './Unshare';
 
 type DialogProps = TabProps & { onClose: () => void };
 
-/** usePolicy returns the functions that replace a policy, and that add a statement to its current text. */
+/** usePolicy returns the functions that replace a policy, and that let the service add a grant to it. */
 export function usePolicy(queue: Queue) {
   const project = useProject();
   const client = useQueryClient();
   const t = useT();
   const flash = useFlash();
-  const replace = async (policy: string) => {
-    const { warnings = [], subscription_changes: changes = [] } = await json<Queue>(project, policyRequest(queue, policy));
+  const change = async (request: Request) => {
+    const { warnings = [], subscription_changes: changes = [] } = await json<Pick<Queue, 'warnings' | 'subscription_changes'>>(project, request);
     const effects = [...changes.map((c) => t(c.suspended ? 'access.suspended' : c.awaits_queue ? 'access.awaitsqueue' : 'access.resumed', { name: c.subscription, n: c.backlog })), ...warnings];
     const type = warnings.length > 0 || changes.some((c) => c.suspended || c.awaits_queue) ? 'warning' : 'success';
     if (effects.length > 0) flash({ type, content: effects.map((text) => <div key={text}><Visible text={text} /></div>) });
     await client.invalidateQueries({ queryKey: ['queue'] });
   };
-  const allow = async (statement: object) => replace(withStatement(policyOf(await client.fetchQuery({ ...showQueue(project, queue.id), staleTime: 0 })), statement));
-  return { replace, allow };
+  return { replace: (policy: string) => change(policyRequest(queue, policy)), share: (grant: Grant) => change(shareRequest(queue, grant)) };
 }
 
 export function Access({ queue }: TabProps) {
   const t = useT();
   const only = useOnly();
   const [open, setOpen] = useState<'edit' | 'share'>();
+  const [removing, setRemoving] = useState<string>();
   const policy = policyOf(queue);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
@@ -72,6 +73,7 @@ export function Access({ queue }: TabProps) {
               { id: 'account', header: t('access.account'), isRowHeader: true, cell: (g) => g.account },
               { id: 'granted', header: t('access.actions'), wide: true, cell: (g) => <span className="breakable">{g.actions.join(', ')}</span> },
               { id: 'state', header: t('queues.state'), wide: true, cell: (g) => <StatusIndicator type={g.active ? 'success' : 'warning'}>{t(g.active ? 'access.active' : 'access.inactive')}</StatusIndicator> },
+              { id: 'actions', header: t('alarms.actions'), minWidth: 110, cell: (g) => <Button variant="inline-link" {...only('manage')} ariaLabel={`${t('action.remove')} ${g.account}`} onClick={() => setRemoving(g.account)}>{t('action.remove')}</Button> },
             ]}
           />
         )}
@@ -79,6 +81,7 @@ export function Access({ queue }: TabProps) {
       </SpaceBetween>
       {open === 'edit' && <EditPolicy queue={queue} onClose={() => setOpen(undefined)} />}
       {open === 'share' && <Share queue={queue} onClose={() => setOpen(undefined)} />}
+      {removing && <Unshare queue={queue} account={removing} onClose={() => setRemoving(undefined)} />}
     </Container>
   );
 }
@@ -100,19 +103,21 @@ function EditPolicy({ queue, onClose }: DialogProps) {
 
 function Share({ queue, onClose }: DialogProps) {
   const t = useT();
-  const { allow } = usePolicy(queue);
+  const { share } = usePolicy(queue);
   const offered: SharedUse[] = isTopic(queue) ? ['subscribe', 'publish'] : ['send', 'receive'];
   const [typed, setTyped] = useState('');
   const [uses, setUses] = useState(offered.slice(0, 1));
   const account = typed.trim();
   return (
-    <Dialog title={`${t('access.share')} – ${displayName(queue)}`} act={t('access.share')} blocked={account === '' ? t('access.badaccount') : marked(t, !isAccount(account), uses.length === 0)} subject={account} run={() => allow(grantTo(account, uses))} onClose={onClose}>
+    <Dialog title={`${t('access.share')} – ${displayName(queue)}`} act={t('access.share')} blocked={account === '' ? t('access.badaccount') : marked(t, !isAccount(account), uses.length === 0)} subject={account} code={{ request: shareRequest(queue, { account, uses }) }} run={() => share({ account, uses })} onClose={onClose}>
       <FormField label={t('access.account')} constraintText={t('access.accounthint')} errorText={account && !isAccount(account) && t('access.badaccount')} stretch>
         <Input value={typed} inputMode="numeric" autoComplete={false} onChange={(e) => setTyped(e.detail.value)} />
       </FormField>
-      <FormField label={t('access.may')} errorText={uses.length === 0 && t('access.nouse')}>
+      <fieldset className="roles">
+        <legend>{t('access.may')}</legend>
         {offered.map((use) => <Checkbox key={use} checked={uses.includes(use)} onChange={(e) => setUses(offered.filter((u) => (u === use ? e.detail.checked : uses.includes(u))))}>{t(`access.${use}`)}</Checkbox>)}
-      </FormField>
+        {uses.length === 0 && <StatusIndicator type="error">{t('access.nouse')}</StatusIndicator>}
+      </fieldset>
     </Dialog>
   );
 }

@@ -7,10 +7,16 @@ import type { TableProps } from '@cloudscape-design/components/table';
 import { useState, type ReactNode } from 'react';
 import type { Look } from '../../api/messages';
 import type { Message, Queue } from '../../api/types';
-import { useT, type T } from '../../i18n';
+import { usePreferences } from '../../app/preferences';
+import { useFormat } from '../../app/words';
+import { useLocale, useT, type T } from '../../i18n';
 import { csv, download, ndjson } from '../../lib/export';
+import type { Locale, Zone } from '../../lib/format';
 import { messageId } from '../../lib/names';
+import { parseNumber } from '../../lib/number';
+import { readTime } from '../../lib/readtime';
 import { Line } from '../../parts/text';
+import { StatusIndicator } from '../../plain';
 
 const fields = {
   text: { label: 'peek.text', example: '' },
@@ -18,7 +24,7 @@ const fields = {
   filter: { label: 'peek.filter', example: 'body.total > 100 && "eu" in labels' },
   label: { label: 'peek.label', example: 'eu' },
   attribute: { label: 'peek.attribute', example: 'priority=high' },
-  from_time: { label: 'peek.from', example: '2026-01-31T12:00:00Z' },
+  from_time: { label: 'peek.from', example: '' },
   from_sequence: { label: 'peek.fromnumber', example: '1' },
 } as const;
 
@@ -27,27 +33,43 @@ export interface Search {
   text: string;
 }
 
+/** parameterOf converts a search to the API's notation. It returns nothing for a time or number that cannot be read. */
+function parameterOf({ by, text }: Search, locale: Locale, zone: Zone): string | undefined {
+  // Spaces are significant in a message group ID.
+  if (by === 'group_key' || text.trim() === '') return text;
+  if (by === 'from_time') return readTime(text, zone, Date.now());
+  if (by === 'from_sequence') return /^\d+$/.exec(parseNumber(text, locale))?.[0];
+  return text.trim();
+}
+
 /** useSearch holds a search as it is typed, and the query parameters of the one that was last submitted. */
 export function useSearch(initial: Search = { by: 'text', text: '' }) {
+  const locale = useLocale();
+  const { zone } = usePreferences().preferences;
   const [draft, edit] = useState(initial);
   const [applied, setApplied] = useState(initial);
+  const [rejected, setRejected] = useState<Search>();
   const apply = (search: Search) => {
+    const text = parameterOf(search, locale, zone);
     edit(search);
-    setApplied(search);
+    if (text === undefined) setRejected(search);
+    else setApplied({ by: search.by, text });
   };
   const active = applied.text.trim() !== '';
   // The API starts its scan at a time or number, so only a scan in this order finds the later messages.
   const order = applied.by === 'from_time' || applied.by === 'from_sequence' ? { order: 'oldest' } : {};
-  // Spaces are significant in a message group ID.
-  const look: Look = active ? { [applied.by]: applied.by === 'group_key' ? applied.text : applied.text.trim(), ...order } : {};
+  const look: Look = active ? { [applied.by]: applied.text, ...order } : {};
   // A body can also contain a UUID, so the text search still runs.
   const id = applied.by === 'text' ? messageId(applied.text) : null;
-  return { draft, edit, apply, active, look, id };
+  return { draft, edit, apply, active, look, id, unreadable: rejected === draft };
 }
 
 /** SearchBar puts its children before the search fields. */
-export function SearchBar({ search: { draft, edit, apply }, children }: { search: ReturnType<typeof useSearch>; children: ReactNode }) {
+export function SearchBar({ search: { draft, edit, apply, unreadable }, children }: { search: ReturnType<typeof useSearch>; children: ReactNode }) {
   const t = useT();
+  const f = useFormat();
+  const [opened] = useState(Date.now);
+  const example = draft.by === 'from_time' ? f.moment(opened) : fields[draft.by].example;
   const options = Object.entries(fields).map(([value, field]) => ({ value, label: t(field.label) }));
   return (
     <form className="toolbar" onSubmit={(e) => { e.preventDefault(); apply(draft); }}>
@@ -58,13 +80,15 @@ export function SearchBar({ search: { draft, edit, apply }, children }: { search
           type="search"
           ariaLabel={t('peek.search')}
           value={draft.text}
-          placeholder={fields[draft.by].example || t('peek.search')}
+          placeholder={example || t('peek.search')}
+          invalid={unreadable}
           clearAriaLabel={t('action.clear')}
           spellcheck={false}
           onChange={(e) => (e.detail.value === '' ? apply : edit)({ ...draft, text: e.detail.value })}
         />
         <Button variant="icon" iconName="angle-right" ariaLabel={t('peek.look')} formAction="submit" />
       </div>
+      {unreadable && <div role="alert" className="search-error"><StatusIndicator type="error">{draft.by === 'from_time' ? t('peek.badtime', { example }) : t('peek.badnumber')}</StatusIndicator></div>}
     </form>
   );
 }

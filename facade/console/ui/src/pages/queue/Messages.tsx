@@ -146,7 +146,8 @@ function Browse({ queue, health }: HealthTabProps) {
   const picked = list.filter((m) => numbers.has(m.sequence));
   const delayed = source === 'delayed' ? 0 : health.scheduled;
   const showDelayed = delayed ? <Button onClick={() => view('source', 'delayed')}>{t('peek.showdelayed', { n: delayed })}</Button> : null;
-  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <><BodyLine body={m.body} />{m.dead && <DeadFacts message={m} withReason />}</>, minWidth: 260 };
+  const compact = narrow || shown !== null;
+  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <><BodyLine body={m.body} />{m.dead && <DeadFacts message={m} withReason />}{compact && m.failures && <div className="muted">{t('trace.failures', { n: m.failures })}</div>}</>, minWidth: 260 };
   const groupOptions = (groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }));
   return (
     <>
@@ -198,13 +199,14 @@ function Browse({ queue, health }: HealthTabProps) {
               {t('queue.messages')}
             </Header>
           }
-          columnDefinitions={fitColumns(narrow || shown !== null, ['sequence', 'body'], [
+          columnDefinitions={fitColumns(compact, ['sequence', 'body'], [
             { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={m.sequence === shown?.sequence || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('viewer.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
             body,
             ...groupKeyColumn(t, queue, list),
             { id: 'sent', header: t('viewer.sent'), cell: (m) => <span className="number"><Time at={m.sent} /></span>, width: 190 },
             { id: 'size', header: t('viewer.size'), cell: (m) => <Num><BodySize body={m.body} /></Num>, width: 100 },
             ...(ofGroup ? [{ id: 'state', header: t('viewer.state'), cell: (m: Message) => (m.state ? <MessageState state={m.state} /> : '–'), width: 140, minWidth: 140 }] : []),
+            ...(list.some((m) => m.failures) ? [{ id: 'failures', header: t('failing.attempts'), cell: (m: Message) => <Num of={m.failures ?? 0}>{f.count(m.failures ?? 0)}</Num>, width: 110 }] : []),
             ...(source === 'delayed' ? [{ id: 'due', header: t('viewer.due'), cell: (m: Message) => <Time at={m.due} />, width: 190 }] : []),
             ...(list.some((m) => m.labels.length > 0) ? [{ id: 'labels', header: t('viewer.labels'), cell: (m: Message) => (m.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{m.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–'), width: 150 }] : []),
           ])}

@@ -10,6 +10,8 @@ import Textarea from '@cloudscape-design/components/textarea';
 import { useQueryClient } from '@tanstack/react-query';
 import { useRef, useState } from 'react';
 import { outgoing, store } from '../../api/messages';
+import { showUsage } from '../../api/queries';
+import { useProjectQuery } from '../../app/projectquery';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
@@ -37,15 +39,16 @@ export interface Draft {
 }
 
 const label = /^[A-Za-z0-9_-]{1,64}$/;
-const largest = 524_288;
 const longestGroupKey = 128;
-const longestDelay = 366 * 86_400;
 
 export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | null; onSent?: (id: string | undefined) => void }) {
   const t = useT();
   const f = useFormat();
   const project = useProject();
   const client = useQueryClient();
+  // A key for single queues cannot read the limits, so the service checks them alone.
+  const limits = useProjectQuery({ ...showUsage(project), staleTime: Infinity }).data?.quotas.limits;
+  const { send_bytes: largest = Infinity, delay_seconds: longestDelay = Infinity } = limits ?? {};
   const file = useRef<HTMLInputElement>(null);
   const topic = isTopic(queue);
   const plain = hasTextBodies(queue);
@@ -76,7 +79,7 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     labels: names.length > 3 || names.some((n) => !label.test(n)) ? t('send.badlabels') : '',
     repeat: wrongNumber(t, repeat, 1, 10),
     delay: delay && wrongDecimal(t, delay, 0, longestDelay),
-    at: at.bad ? t('send.badat') : at.text && delay && t('send.atordelay'),
+    at: at.bad ? (limits ? t('send.badat', { days: Math.floor(longestDelay / 86_400) }) : t('wrong.time')) : at.text && delay && t('send.atordelay'),
   };
   const blocked = (plain ? body : body.trim()) === '' ? t('send.nobody') : marked(t, ...Object.values(errors));
   const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: delay === '' || errors.delay ? undefined : Number(delay), at: at.text && !errors.at ? new Date(at.text).toISOString() : undefined, attributes: attributesJSON(list, plain) };

@@ -15,7 +15,7 @@ import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
-import { grantToTopic, parseTopicARN } from '../../lib/policy';
+import { parseTopicARN } from '../../lib/policy';
 import { subscriptionChange, subscriptionForm } from '../../lib/subscription';
 import { Dialog } from '../../parts/dialog';
 import { Empty, Failure, useOnly } from '../../parts/states';
@@ -99,7 +99,7 @@ function Unsubscribe({ queue, arn, onChanged, onClose }: TabProps & { arn: strin
 function SubscribeQueue({ queue, topic, onChanged, onClose }: TabProps & { topic?: SharedTopic; onChanged: () => Promise<unknown>; onClose: () => void }) {
   const t = useT();
   const project = useProject();
-  const { allow } = usePolicy(queue);
+  const { share } = usePolicy(queue);
   const [before] = useState(() => subscriptionForm({ queue_name: queue.name, dead_letter_queue_name: topic?.dead_letter_queue, subscription: topic?.attributes }));
   const [form, setForm] = useState(before);
   const [typed, setTyped] = useState(topic?.arn ?? '');
@@ -116,7 +116,7 @@ function SubscribeQueue({ queue, topic, onChanged, onClose }: TabProps & { topic
       throw err;
     }
     const test = JSON.stringify({ action: 'SendMessage', account: parsed?.account, source: `topic:${parsed?.name}` });
-    if (allowing && (await json<PolicyTestResult>(project, { method: 'POST', path: `/queues/${queue.id}/policy-test`, body: test })).denied) await allow(grantToTopic(arn));
+    if (allowing && (await json<PolicyTestResult>(project, { method: 'POST', path: `/queues/${queue.id}/policy-test`, body: test })).denied) await share({ topic_arn: arn });
     await onChanged();
   };
   return (

@@ -7,6 +7,7 @@ import { useSearchParams } from 'react-router';
 import { listAlarms, listQueues, showLatest } from '../../api/queries';
 import { PageHeader } from '../../app/page';
 import { usePreferences } from '../../app/preferences';
+import { useProjectQuery } from '../../app/projectquery';
 import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
@@ -30,8 +31,8 @@ export default function Topics() {
   const [find, setFind] = useState('');
   const [wantedPage, setPage] = useState(1);
   const queues = useQuery(listQueues(project.id));
-  const latest = useQuery({ ...showLatest(project.id), refetchInterval: useLive().every(10_000) });
-  const alarms = useQuery(listAlarms(project.id));
+  const latest = useProjectQuery({ ...showLatest(project.id), refetchInterval: useLive().every(10_000) });
+  const alarms = useProjectQuery(listAlarms(project.id));
   const health = useHealth();
   const topics = queues.data?.queues.filter(isTopic) ?? [];
   const list = troubleFirst(rows(topics.filter((q) => displayName(q).toLowerCase().includes(find.trim().toLowerCase())), health.of, latest.data, alarms.data?.alarms));
