@@ -2,6 +2,7 @@ package filter
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"strings"
 	"testing"
@@ -53,6 +54,7 @@ func TestOrdinaryFiltersFitOnTheLargestMessages(t *testing.T) {
 		`!body.contains("x") && !body.contains("refund") && size(body) > 1`:                 text,
 		`!body.matches("[a-z0-9._%+-]{1,64}@[a-z0-9.-]{1,253}\\.[a-z]{2,63}")`:              text,
 		`!body.matches("(?i)error|timeout") && !body.matches("^\\pL{1,255}$")`:              text,
+		`string(base64.decode(body)).matches("ipsum 1[0-9]+")`:                              textPayload(base64.StdEncoding.EncodeToString([]byte(strings.Repeat("Lorem ipsum 123 ", 3<<14)))),
 		`body.l.filter(i, i.price * 2 > 1).map(i, i.sku).all(s, s.matches("^[A-Z]-\\d+$"))`: items,
 		`body.l.all(i, i.tags.exists(t, t in ["b", "c"])) && body.l == body.l`:              items,
 	} {
@@ -68,7 +70,7 @@ var costly = []string{
 	`body[body.s] == 1 || true`, `size(body.s) > 0`, `body.s + body.t != ""`, `body.l + body.l != []`, `bytes(body.s) != b""`, `!body.s.contains("b")`,
 	`body.s.startsWith(body.t)`, `body.s.endsWith(body.t)`, `!body.s.matches("[bc]")`, `!body.s.matches("b")`, `!"".matches(body.s)`,
 	`int(body.s) == 1 || true`, `double(body.s) == 1 || true`, `timestamp(body.s) == sent || true`, `duration(body.s) == duration("1s") || true`,
-	`double("5e-324") > 0`, `1e308 % 3e-300 >= 0`, `sent.getHours("Europe/Berlin") >= 0`, `body.l.all(y, true)`, `!body.l.exists(y, y.a)|| true`,
+	`base64.decode(body.s) != b""`, `double("5e-324") > 0`, `1e308 % 3e-300 >= 0`, `sent.getHours("Europe/Berlin") >= 0`, `body.l.all(y, true)`, `!body.l.exists(y, y.a)|| true`,
 	`!body.l.exists_one(y, true)`, `body.l.map(y, [y]) != []`, `body.l.filter(y, true) != []`, `google.protobuf.StringValue{value: body.s} != ""`,
 }
 

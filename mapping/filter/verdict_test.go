@@ -113,3 +113,29 @@ func TestExplanations(t *testing.T) {
 		}
 	}
 }
+
+func TestBase64IsDecoded(t *testing.T) {
+	const task = `string(base64.decode(body)).contains("tasks.add")`
+	for _, c := range []struct{ filter, body, want string }{
+		{task, "eyJ0YXNrIjogInRhc2tzLmFkZCJ9", "match"},
+		{task, "eyJ0YXNrIjogInRhc2tzLm11bCJ9", "no match"},
+		{task, "secret!", "error"},
+		{task, "/w==", "error"}, // not UTF-8
+		{`base64.decode(body) == b"a"`, "YQ", "match"},
+		{`has(body.a) || base64.decode(body) == b"\xd7\x6d\xf8"`, "1234", "match"}, // also valid JSON
+		{`base64.decode(body.absent) == b""`, "YQ", "no match"},
+		{`["a"].all(base64, base64.contains("a"))`, "", "match"},
+	} {
+		for _, prepare := range []func(domain.Search) (*Filter, error){Compile, Load} {
+			v := evaluate(t, prepare, c.filter, textPayload(c.body), false)
+			if got := outcome(v); got != c.want || strings.Contains(v.Reason, "secret") {
+				t.Errorf("%s on %q: %s (%s), want %s", c.filter, c.body, got, v.Reason, c.want)
+			}
+		}
+	}
+	for _, text := range []string{`base64.decode(1) == b""`, `base64.encode(b"a") == ""`, `base64.decode("a", "b") == b""`} {
+		if _, err := Compile(domain.Search{Filter: text}); err == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}

@@ -192,6 +192,8 @@ func (b *builder) call(n *node, c ast.CallExpr) {
 		n.args = append(n.args, b.nodes(args[1:]...)...)
 		b.locals = b.locals[:n.slot]
 		return
+	case c.IsMemberFunction() && c.Target().AsIdent()+"."+n.name == base64Decode && !b.isDeclared(base64Decode):
+		n.name = base64Decode
 	case c.IsMemberFunction():
 		args = append([]ast.Expr{c.Target()}, args...)
 	}

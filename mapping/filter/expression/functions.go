@@ -44,6 +44,11 @@ func (e *evaluation) unary(n *node, args []any) any {
 			return int64(size)
 		}
 		return e.standard(n, value)
+	case base64Decode: // a text without padding is decoded twice
+		if !e.Spend(conversionSteps + 2*byteLength(asText(value))/copiedPerStep) {
+			return stopped
+		}
+		return e.standard(n, asText(value))
 	case operators.Negate:
 		return e.standard(n, e.asNumber(value))
 	}

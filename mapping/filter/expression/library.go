@@ -2,9 +2,11 @@ package expression
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 
+	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/checker"
 	"cel.dev/cel-go/common"
 	"cel.dev/cel-go/common/ast"
@@ -13,10 +15,14 @@ import (
 	"cel.dev/cel-go/common/functions"
 	"cel.dev/cel-go/common/stdlib"
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/ext"
 	"cel.dev/cel-go/parser"
 )
 
-// standard is what this package uses of CEL's standard library. It is immutable.
+// base64Decode is the one function of CEL's extensions that filters have.
+const base64Decode = "base64.decode"
+
+// standard is what this package uses of CEL's libraries. It is immutable.
 type standard struct {
 	types     *types.Registry
 	functions map[string]*functions.Overload // by name; each dispatches on its arguments
@@ -30,7 +36,8 @@ var library = sync.OnceValue(func() *standard {
 	for name, t := range variables {
 		declared = errors.Join(declared, s.checker.AddIdents(decls.NewVariable(name, t)))
 	}
-	for _, f := range stdlib.Functions() {
+	encoders := must(cel.NewCustomEnv(ext.Encoders(ext.EncodersVersion(0)))).Functions()
+	for _, f := range append(slices.Clip(stdlib.Functions()), encoders[base64Decode]) {
 		if f.IsDeclarationDisabled() {
 			continue
 		}
