@@ -163,6 +163,7 @@ func reaches() map[string]reach {
 		"revokeToken":         {caller: true, header: []string{"X-Subject-Token", "forged"}},
 
 		"exportDefinitions": {own: true},
+		"checkDefinitions":  {own: true, body: fixed(`{"queues":[{"name":"intruder"}]}`)},
 		"applyDefinitions":  {own: true, query: "?dry_run=true", body: fixed(`{"queues":[{"name":"intruder"}]}`)},
 
 		"updateQueue":        {body: fixed(`{"description":"intruder"}`)},

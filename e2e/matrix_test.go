@@ -362,7 +362,7 @@ func allowed(op Operation, roles []tenancy.Role) bool {
 		needs = tenancy.Inspect
 	case strings.HasSuffix(op.Path, "/messages") || strings.Contains(op.Path, "/deadletters") || strings.HasSuffix(op.Path, "/ack") || strings.HasSuffix(op.Path, "/extend"):
 		needs = tenancy.Consume
-	case op.Method == http.MethodGet || op.ID == "findQueues" || op.ID == "testFilter" || op.ID == "testPolicy":
+	case op.Method == http.MethodGet || op.ID == "findQueues" || op.ID == "testFilter" || op.ID == "testPolicy" || op.ID == "checkDefinitions":
 		needs = tenancy.Observe
 	}
 	return slices.ContainsFunc(roles, func(r tenancy.Role) bool { return r.Allows(needs) })

@@ -126,7 +126,7 @@ func TestSDKIsToldThatIDsAreBadOrUnknown(t *testing.T) {
 		for _, id := range []struct {
 			queue, code string
 			status      int
-		}{{noQueue, "DMS.10240401", 404}, {"not-an-id", "DMS.10240015", 400}, {strings.ToUpper("abcdefab-0000-4000-8000-000000000000"), "DMS.10240015", 400}} {
+		}{{noQueue, "DMS.10240401", 404}, {"not.an.id", "DMS.10240015", 400}, {strings.ToUpper("abcdefab-0000-4000-8000-000000000000"), "DMS.10240401", 404}} {
 			for what, call := range map[string]func() error{
 				"ShowQueue": func() error { _, err := c.ShowQueue(&model.ShowQueueRequest{QueueId: id.queue}); return err },
 				"DeleteQueue": func() error {
@@ -169,7 +169,7 @@ func TestSDKIsToldThatIDsAreBadOrUnknown(t *testing.T) {
 		for _, id := range []struct {
 			group, code string
 			status      int
-		}{{noGroup, "DMS.10240405", 404}, {foreign, "DMS.10240405", 404}, {strings.TrimPrefix(noGroup, "g-"), "DMS.10240016", 400}, {"g-1", "DMS.10240016", 400}} {
+		}{{noGroup, "DMS.10240405", 404}, {foreign, "DMS.10240405", 404}, {strings.TrimPrefix(noGroup, "g-"), "DMS.10240405", 404}, {"g.1", "DMS.10240016", 400}} {
 			for what, call := range map[string]func() error{
 				"DeleteSpecifiedConsumerGroup": func() error {
 					_, err := c.DeleteSpecifiedConsumerGroup(&model.DeleteSpecifiedConsumerGroupRequest{QueueId: queue, GroupId: id.group})

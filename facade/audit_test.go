@@ -277,7 +277,7 @@ func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
 	}{
 		"a role":               {"DELETE", queuePath, "viewer", project, audit.Count{Action: "deleteQueue", Actor: alice, Code: "DMS.10240311"}},
 		"an unknown queue":     {"GET", queuePath, "viewer", project, audit.Count{Action: "showQueue", Actor: alice, Code: "DMS.10240401"}},
-		"a malformed queue":    {"GET", base + "/queues/x", "viewer", project, audit.Count{Action: "showQueue", Actor: alice, Code: "DMS.10240015"}},
+		"a malformed queue":    {"GET", base + "/queues/x!", "viewer", project, audit.Count{Action: "showQueue", Actor: alice, Code: "DMS.10240015"}},
 		"no token":             {"GET", queuePath, "", audit.Service, audit.Count{Action: "showQueue", Code: "DMS.10240103", Target: project}},
 		"a bad token":          {"GET", queuePath, "nonsense", audit.Service, audit.Count{Action: "showQueue", Code: "DMS.10240101", Target: project}},
 		"a stranger":           {"GET", queuePath, "stranger", audit.Service, audit.Count{Action: "showQueue", Actor: alice, Code: "DMS.10240104", Target: project}},

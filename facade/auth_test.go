@@ -159,12 +159,12 @@ func TestChecksRunInOrder(t *testing.T) {
 	s := serve(t, &fake{}, nil)
 	const badQuery = "?max_msgs=0"
 	for _, c := range []struct{ path, token, code string }{
-		{"/v2/x/queues/y/groups/z/messages" + badQuery, "nonsense", "DMS.10240005"},
-		{base + "/queues/y/groups/z/messages" + badQuery, "nonsense", "DMS.10240101"},
-		{base + "/queues/y/groups/z/messages" + badQuery, "stranger", "DMS.10240104"},
-		{base + "/queues/y/groups/z/messages" + badQuery, "producer", "DMS.10240311"},
-		{base + "/queues/y/groups/z/messages" + badQuery, "consumer", "DMS.10240015"},
-		{queuePath + "/groups/z/messages" + badQuery, "consumer", "DMS.10240016"},
+		{"/v2/x/queues/y!/groups/z!/messages" + badQuery, "nonsense", "DMS.10240005"},
+		{base + "/queues/y!/groups/z!/messages" + badQuery, "nonsense", "DMS.10240101"},
+		{base + "/queues/y!/groups/z!/messages" + badQuery, "stranger", "DMS.10240104"},
+		{base + "/queues/y!/groups/z!/messages" + badQuery, "producer", "DMS.10240311"},
+		{base + "/queues/y!/groups/z!/messages" + badQuery, "consumer", "DMS.10240015"},
+		{queuePath + "/groups/z!/messages" + badQuery, "consumer", "DMS.10240016"},
 		{groupPath + "/messages" + badQuery, "consumer", "DMS.10240014"},
 	} {
 		if got := s.do("GET", c.path, "", "X-Auth-Token", c.token); got.code() != c.code {
@@ -172,10 +172,10 @@ func TestChecksRunInOrder(t *testing.T) {
 		}
 	}
 	long := strings.Repeat(" ", 900_000)
-	if got := s.do("POST", base+"/queues/y/messages", long, "X-Auth-Token", "nonsense"); got.code() != "DMS.10240101" {
+	if got := s.do("POST", base+"/queues/y!/messages", long, "X-Auth-Token", "nonsense"); got.code() != "DMS.10240101" {
 		t.Errorf("an unauthenticated long body: got %d %s", got.status, got.body)
 	}
-	if got := s.do("POST", base+"/queues/y/messages", long); got.code() != "DMS.10240015" {
+	if got := s.do("POST", base+"/queues/y!/messages", long); got.code() != "DMS.10240015" {
 		t.Errorf("a long body for a bad queue ID: got %d %s", got.status, got.body)
 	}
 }

@@ -2865,6 +2865,42 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/definitions/check:
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+    post:
+      operationId: checkDefinitions
+      tags: [queues]
+      summary: Compare the project with definitions
+      description: |
+        A dry run of `applyDefinitions` that needs only the observe permission, and accepts secrets without a value. Without all secrets
+        or without the manage permission, it compares neither secrets nor the passwords and query values of URLs.
+      parameters:
+        - {name: prune, in: query, description: Compare as for a run that prunes., schema: {type: boolean, default: false}}
+        - {name: adopt, in: query, description: Compare as for a run that adopts from this owner., schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Definitions'}
+          application/yaml:
+            schema: {$ref: '#/components/schemas/Definitions'}
+      responses:
+        "200":
+          description: The changes that the file requires.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AppliedDefinitions'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/delete:
     parameters:
       - $ref: '#/components/parameters/ProjectID'
@@ -4480,14 +4516,16 @@ components:
       name: queue_id
       in: path
       required: true
-      schema:
-        $ref: '#/components/schemas/QueueID'
+      description: |
+        The ID, the name or the ARN of a queue or topic. A text in the form of an ID is never a name. Below `/queues`, the name of a topic
+        starts with `topic:`. The ARN of another project's queue is valid for sending, cancelling, consuming, acknowledging and extending.
+      schema: {type: string, pattern: '^(topic:|arn:[\w-]{1,32}:s[qn]s:[\w-]{0,32}:[0-9]{12}:)?[\w-]{1,256}(\.fifo)?$'}
     GroupID:
       name: group_id
       in: path
       required: true
-      schema:
-        $ref: '#/components/schemas/GroupID'
+      description: The ID or the name of a group. The name of a subscribed queue stands for its subscription. The group of another project's queue is `sqs`.
+      schema: {type: string, pattern: '^[\w-]{1,256}(\.fifo)?$'}
     AccessKeyID:
       name: access_key_id
       in: path
@@ -7031,6 +7069,7 @@ components:
               value: {type: string}
               action: {type: string, enum: [delete, reset, keep], description: What pruning does.}
               reason: {type: string, description: Why pruning keeps it.}
+              owner: {type: string, description: 'Its owner, if that is another file.'}
               messages: {type: integer, format: int64, description: How many messages its removal can lose.}
               drift: {type: boolean, description: 'False for what belongs to others, and for what files leave alone.'}
         prune: {type: string, description: The `prune` parameter of the next request.}

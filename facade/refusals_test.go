@@ -39,10 +39,10 @@ func TestInvalidInputIsRejectedWithoutSideEffects(t *testing.T) {
 		{"GET", "/v2/" + strings.ToUpper(project) + "/queues", ``, "DMS.10240005"},
 		{"GET", "/v2/" + project[1:] + "/queues", ``, "DMS.10240005"},
 		{"GET", "/v2/x%2F" + project[3:] + "/queues", ``, "DMS.10240005"},
-		{"GET", base + "/queues/my-queue", ``, "DMS.10240015"},
-		{"GET", base + "/queues/" + strings.ToUpper(queueID), ``, "DMS.10240015"},
+		{"GET", base + "/queues/my.queue", ``, "DMS.10240015"},
+		{"GET", base + "/queues/arn:aws:sqs:r:1:q", ``, "DMS.10240015"},
 		{"GET", base + "/queues/%2e%2e", ``, "DMS.10240015"},
-		{"DELETE", queuePath + "/groups/" + queueID, ``, "DMS.10240016"},
+		{"DELETE", queuePath + "/groups/topic:a", ``, "DMS.10240016"},
 		{"DELETE", queuePath + "/groups/g-*", ``, "DMS.10240016"},
 		// Creating queues.
 		{"POST", createQueue, ``, "DMS.10240009"},
@@ -335,7 +335,7 @@ func (l listed) readsContents() bool { return strings.Contains(l.pattern, "/by-i
 
 // needsCluster reports whether the fakes cannot serve the route. The CLI tests or those of e2e/api cover it.
 func (l listed) needsCluster() bool {
-	return strings.HasSuffix(l.pattern, "/definitions") || strings.Contains(l.pattern, "/shared-topics") || strings.HasSuffix(l.pattern, "share")
+	return strings.Contains(l.pattern, "/definitions") || strings.Contains(l.pattern, "/shared-topics") || strings.HasSuffix(l.pattern, "share")
 }
 
 // body returns a valid body for the route.

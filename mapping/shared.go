@@ -80,6 +80,13 @@ func (s *session) admits(ctx context.Context, id domain.QueueID, r *policy.Reque
 	return err == nil && slices.ContainsFunc(record.Groups, func(g schema.Group) bool { return g.Routing().Target.DeliversTo(r.From) }), err
 }
 
+// CancelSharedMessage is CancelMessage for a message that the account of another project has sent.
+func (b *Broker) CancelSharedMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID, sender string) error {
+	return b.withQueue(ctx, ref, (*store.Project).CachedQueue, func(s *session, _ *store.Queue) error {
+		return store.ToError(b.canceller.CancelFrom(ctx, s.store, ref.Queue, id, sender))
+	})
+}
+
 // WithSharedQueue implements forward.Partners.
 func (b *Broker) WithSharedQueue(ctx context.Context, d domain.Destination, delivery policy.Request, f func(*store.Project, forward.Notifier, *store.Queue) error) error {
 	_, name := d.Shared()

@@ -88,7 +88,8 @@ func (r Role) Allows(p Permission) bool {
 type Grant struct {
 	Name  string // the project's name, where the credential carries one
 	Roles []Role
-	// Queues are permissions on single queues, by queue id, or by the start of their names and "*". A grant has either roles or these.
+	// Queues are permissions on single queues: by queue id, by the start of their names and "*", or for another project's queue by its
+	// ARN without a region. A grant has either roles or these.
 	Queues map[string][]Permission
 }
 

@@ -39,7 +39,7 @@ func queueID(t *testing.T, name string) string {
 // sendDead sends a message, dead-letters it in a group, and returns its ID.
 func sendDead(t *testing.T, queue, group, body string) string {
 	t.Helper()
-	id := strings.Fields(succeeds(t, "1 sent", "message send --ids", queue, body))[2]
+	id := strings.TrimSpace(succeeds(t, "1 sent", "message send --ids", queue, body))
 	succeeds(t, "", "message dead-letter", queue, group, id)
 	return id
 }

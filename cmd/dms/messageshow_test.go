@@ -10,7 +10,7 @@ import (
 )
 
 func testShowByID(t *testing.T, q string) {
-	id := strings.Fields(succeeds(t, "1 sent", "message send --ids", q, "contents"))[2]
+	id := strings.TrimSpace(succeeds(t, "1 sent", "message send --ids", q, "contents"))
 	succeeds(t, "outcome: pending", "message show", q, id)
 	succeeds(t, "", "message skip", q, "g", "1")
 	for _, message := range []string{id, strings.ToUpper(id), "1"} {

@@ -54,6 +54,32 @@ func TestSharingCommands(t *testing.T) {
 		eventuallyMatches(t, `inbox +from `+owner+`:events +failing .* 5 .* the queue does not exist`, "status")
 	})
 
+	fails(t, "would delete subscription "+partner+":inbox with 5 messages", "topic unshare events --dry-run", partner)
+	expect(t, "", exitFailure, "deleted subscription "+partner+":inbox with 5 messages", "topic unshare events", partner)
+	fails(t, `statement "#1" was written by hand, and still grants access`, "topic unshare events", partner)
+
+	jobs, events := "arn:aws:sqs:local-1:"+owner+":jobs", "arn:aws:sns:local-1:"+owner+":events"
+	succeeds(t, "", "queue create jobs")
+	expect(t, "", exitUsage, "set --send, --receive or both", "queue share jobs", partner)
+	succeeds(t, "sqs:SendMessage to account "+partner, "queue share jobs --send --receive", partner)
+	succeeds(t, "sns:Publish", "topic share events --publish", partner)
+	asPartner("shared ARNs", func(t *testing.T) {
+		succeeds(t, partner+"\n", "account")
+		key := strings.Fields(succeeds(t, "", "key create --permission produce,consume --queue", jobs))
+		succeeds(t, "", "topic publish", events, "hello")
+		t.Setenv("DMS_TOKEN", "")
+		t.Setenv("DMS_ACCESS_KEY", key[2])
+		t.Setenv("DMS_SECRET_KEY", key[3])
+		succeeds(t, partner+"\n", "account")
+		succeeds(t, "cancelled", "message cancel", jobs, strings.TrimSpace(succeeds(t, "1 sent", "message send --ids --delay 1h", jobs, "later")))
+		succeeds(t, "2 sent", "message send", jobs, "first", "second")
+		succeeds(t, "first\nsecond\n", "message consume --ack --raw --max 20 --wait 2s", jobs)
+		fails(t, "is not shared with this credential", "topic publish", events, "hello")
+	})
+	succeeds(t, "removed statement", "queue unshare jobs", partner)
+	succeeds(t, "has no such grant", "queue unshare jobs", partner)
+	succeeds(t, "", "queue delete jobs --yes")
+
 	backup := t.TempDir()
 	succeeds(t, "", "queue create orders --sqs")
 	succeeds(t, "", "policy set orders", grant("sqs:ReceiveMessage"))

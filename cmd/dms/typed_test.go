@@ -156,8 +156,8 @@ func testFlagRules(t *testing.T) {
 func testSequencesAreUnambiguous(t *testing.T) {
 	succeeds(t, "", "queue create numbered --max-consume-count 1")
 	succeeds(t, "", "group create numbered g")
-	ids := strings.Fields(succeeds(t, "", "message send --ids numbered first second third"))[2:]
-	delayed := strings.Fields(succeeds(t, "", "message send --ids --delay 1h numbered later"))[2]
+	ids := strings.Fields(succeeds(t, "", "message send --ids numbered first second third"))
+	delayed := strings.TrimSpace(succeeds(t, "", "message send --ids --delay 1h numbered later"))
 	if table := succeeds(t, delayed, "message list numbered --delayed"); strings.Contains(table, "SEQUENCE") {
 		t.Errorf("delayed messages have sequences:\n%s", table)
 	}

@@ -137,7 +137,7 @@ var auditedCalls = []auditedCall{
 // Every other operation that is not a GET is listed here. It changes nothing, is only counted, has an object without fields,
 // or needs the two projects of TestSharingBetweenProjects.
 var withoutAuditedFields = regexp.MustCompile(`^(sqs:(Get|List|Send|Receive|DeleteMessage|ChangeMessage)|sns:(Get|List|Publish)|sts:|` +
-	`(send|bulkSend|import|ack|extend)[A-Z]|(cancelMessage|findQueues|(un)?subscribeQueue|(un)?shareQueue|testFilter|testPolicy|deleteTagWithoutKey|createToken|exchangeToken|federateByPost|revokeToken|removeMember|retireMember)$)`)
+	`(send|bulkSend|import|ack|extend)[A-Z]|(cancelMessage|findQueues|(un)?subscribeQueue|(un)?shareQueue|checkDefinitions|testFilter|testPolicy|deleteTagWithoutKey|createToken|exchangeToken|federateByPost|revokeToken|removeMember|retireMember)$)`)
 
 func TestEveryChangingOperationHasAnAuditCase(t *testing.T) {
 	var operations []string

@@ -13,7 +13,7 @@ type gateCall struct {
 // forbiddenToScopedKeys are the operations that reject every queue-scoped key.
 const forbiddenToScopedKeys = `createQueue createSQSQueue createTopic deleteQueues showQuotas showQuotasDMS projectTags findQueues listAudit verifyAudit
 	listAccessKeys createAccessKey showAccessKey changeAccessKey deleteAccessKey rotateAccessKey showMetrics listJobs showJob cancelJob
-	listAlarms createAlarm showAlarm replaceAlarm deleteAlarm muteAlarm testAlarm alarmHistory exportDefinitions applyDefinitions
+	listAlarms createAlarm showAlarm replaceAlarm deleteAlarm muteAlarm testAlarm alarmHistory exportDefinitions applyDefinitions checkDefinitions
 	listProjects createProject showProject changeProject deleteProject freezeProject unfreezeProject activateProject showServiceHealth showCluster removeMember retireMember
 	listServiceAudit verifyServiceAudit`
 
@@ -137,6 +137,8 @@ var gateCalls = []gateCall{
 	{"sendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"bulkSendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"cancelMessage", 409, "message_id=019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", ""},
+	{"sqs:DeleteMessage", 400, "", `{"QueueUrl":"secret","ReceiptHandle":"DMS.Cancel:019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f"}`},
+	{"sqs:DeleteMessageBatch", 200, "", `{"QueueUrl":"secret","Entries":[{"Id":"a","ReceiptHandle":"DMS.Cancel:x"}]}`},
 	{"sendLines", 201, "", "x"},
 	{"importMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"sqs:SendMessage", 200, "", `{"QueueUrl":"secret","MessageBody":"x"}`},

@@ -33,6 +33,7 @@ type gate struct {
 	variables map[string]string
 	routes    map[string][2]string // method and path by operationId
 	client    *http.Client         // validates responses
+	names     *strings.Replacer    // if set, it replaces the IDs in a path
 	forbidden []string             // in any response
 }
 
@@ -124,6 +125,9 @@ func (g *gate) request(c gateCall) (*http.Request, *http.Client) {
 			defer parameters.Del(name)
 			return cmp.Or(parameters.Get(name), g.expand(defaults[name]), strings.Repeat("0", 32))
 		})
+		if g.names != nil {
+			target = g.names.Replace(target)
+		}
 		target += "?" + parameters.Encode()
 	} else if service != "sqs" {
 		parameters.Set("Action", action)

@@ -64,6 +64,9 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("sharing keeps other statements", 16, 16, partners.testShareKeepsOtherStatements)
 	run("sharing loses no concurrent edit", 16, 16, partners.testConcurrentShares)
 	run("unsharing ends the confirmed subscriptions", 16, 16, partners.testUnshareEndsSubscriptions)
+	run("a key for a shared queue", 16, 16, partners.testKeyForASharedQueue)
+	run("every REST route with an ARN", 16, 16, partners.testEveryRouteWithAnARN)
+	run("REST allows a partner no more than SQS", 16, 16, partners.testPartnerThroughREST)
 	run("a copy inherits no grant", 16, 16, partners.testRestore)
 }
 

@@ -28,6 +28,9 @@ func TestAWSActionTable(t *testing.T) {
 			if action.Login {
 				needs = "public"
 			}
+			if v := action.Variant; v != nil {
+				needs += fmt.Sprintf("; as %s: %s", v.Operation, v.Needs)
+			}
 			lines = append(lines, fmt.Sprintf("%-34s %s\n", strings.ToLower(api.Name)+":"+name, needs))
 		}
 	}

@@ -48,6 +48,15 @@ type Action struct {
 	Handle  Handler
 	// Unsigned, if set, serves a request without a signature. It must authorize the call and execute it.
 	Unsigned func(*middleware.Call, Request) error
+	Variant  *Variant
+}
+
+// A Variant is another operation that some requests of an action mean. Its handler must be safe for any request.
+type Variant struct {
+	Operation string // its name for access policies
+	Needs     tenancy.Permission
+	Selects   func(Request) bool
+	Handle    Handler
 }
 
 // A Handler returns the result of an action.
@@ -151,6 +160,9 @@ func (e *Endpoint) run(c *middleware.Call, protocol *Protocol) error {
 		act.Needs = tenancy.Observe
 	}
 	c.Info.Action, c.Info.CountUse = name, act.Class != middleware.Admin
+	if v := act.Variant; v != nil && v.Selects(request) {
+		name, act.Needs, act.Handle = v.Operation, v.Needs, v.Handle
+	}
 	rt := &c.Route
 	rt.Action, rt.Needs, rt.AnyMember, rt.Class, rt.Stores = name, act.Needs, act.AnyKey, act.Class, act.Stores
 	rt.QueueScoped = name != "CreateQueue" // the handler looks up the queue and checks it

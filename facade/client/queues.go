@@ -112,3 +112,12 @@ func (c *Client) ApplyDefinitions(ctx context.Context, file []byte, o definition
 	}
 	return request[definitions.Result](ctx, c, http.MethodPost, "/definitions", query, document(file))
 }
+
+// CheckDefinitions compares the project with a definitions file. Of the options, only Prune and Adopt apply.
+func (c *Client) CheckDefinitions(ctx context.Context, file []byte, o definitions.Options) (definitions.Result, error) {
+	query := url.Values{"prune": {strconv.FormatBool(o.Prune != "")}}
+	if o.Adopt != "" {
+		query.Set("adopt", o.Adopt)
+	}
+	return request[definitions.Result](ctx, c, http.MethodPost, "/definitions/check", query, document(file))
+}

@@ -281,7 +281,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 			}
 			continue
 		case i >= 0:
-			same, err := it.plan.Alarms.HasWebhook(ctx, it.plan.ID, old.ID, w)
+			same, err := it.plan.hasWebhook(ctx, old.ID, w)
 			if err != nil {
 				return nil, err
 			}

@@ -17,6 +17,8 @@ import (
 
 type Options struct {
 	DryRun bool
+	// Check makes a dry run accept secrets without a value, and a caller without the manage permission.
+	Check bool
 	// Prune, unless empty, removes the owner's extras. It is the Result.Prune of the last request; a dry run accepts any value.
 	Prune string
 	// DeleteMessages confirms the loss of the messages in the objects for which that plan has shown some.
@@ -63,7 +65,7 @@ func (p Project) prepare(ctx context.Context, file []byte, o Options, m *meter) 
 	}
 	defer end()
 	file, values := unwrap(file)
-	f, err := parse(ctx, file, values, m)
+	f, err := parse(ctx, file, values, o.Check, m)
 	if err != nil {
 		return nil, err
 	}
@@ -72,6 +74,7 @@ func (p Project) prepare(ctx context.Context, file []byte, o Options, m *meter) 
 
 // Apply creates and updates the objects of a YAML or JSON file. It deletes objects only if it prunes.
 func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, error) {
+	o.DryRun = o.DryRun || o.Check
 	m := &meter{reserve: o.Reserve}
 	defer m.close()
 	planned, err := p.prepare(ctx, file, o, m)
@@ -90,7 +93,7 @@ func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, err
 		}
 	}
 	if o.DryRun {
-		if planned.prune {
+		if planned.prune && !o.Check {
 			r.Prune = planned.token(func(e *Extra) bool { return e.Messages > 0 || e.pushes })
 		}
 		return r, nil

@@ -28,7 +28,8 @@ type File struct {
 	// Omitted lists the settings that Export has left out. Apply ignores it.
 	Omitted []string `json:"omitted,omitempty"`
 
-	warnings []string // about its syntax
+	warnings     []string // about its syntax
+	lacksSecrets bool     // a secret has the value unknownSecret
 }
 
 type position struct{ line int }

@@ -73,13 +73,13 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (chang
 	} else if changed {
 		it.note("%s: url: %q -> %q", field, visibleURL(was.URL, ""), visibleURL(next.URL, was.URL))
 	}
-	if !p.Broker.HasTargetSecret(p.ID, &was, d.Secret) {
+	if !p.hasSecret(&was, d.Secret) {
 		it.check(field, domain.CheckNewSecret("target.secret", string(d.Secret)))
 	}
 	switch {
 	case d.Secret == "" && was.Sealed == "":
 		it.warn("%s delivers nothing until its target has a secret: %s", field, setSecret)
-	case d.Secret != "" && old.HTTP != nil && !p.Broker.HasTargetSecret(p.ID, old.HTTP, d.Secret):
+	case d.Secret != "" && old.HTTP != nil && !p.hasSecret(old.HTTP, d.Secret):
 		it.note("replace the secret of %s", field)
 		changed = true
 	}
@@ -106,7 +106,7 @@ func (it *item) checkAuthorization(field string, d *Target, stored *domain.HTTPT
 		it.reject("%s: set either authorization or remove_authorization", field)
 	case given && *d.Authorization == "":
 		it.reject("%s: authorization is empty: add a value, or set remove_authorization to true", field)
-	case given && !p.Broker.HasTargetAuthorization(p.ID, stored, *d.Authorization):
+	case given && !p.hasAuthorization(stored, *d.Authorization):
 		it.note("set the authorization of %s", field)
 		return true
 	case d.RemoveAuthorization && stored.SealedAuthorization != "":

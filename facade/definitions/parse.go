@@ -26,7 +26,7 @@ type source interface {
 
 // parse reads a YAML or JSON file in UTF-8 or UTF-16. It checks syntax, field names and types. It charges m for the result,
 // and meanwhile for the syntax tree.
-func parse(ctx context.Context, data []byte, values map[string]string, m *meter) (f File, _ error) {
+func parse(ctx context.Context, data []byte, values map[string]string, optionalSecrets bool, m *meter) (f File, _ error) {
 	s, err := scan(data)
 	if err != nil {
 		return f, invalid(err.Error())
@@ -44,7 +44,7 @@ func parse(ctx context.Context, data []byte, values map[string]string, m *meter)
 		return f, invalid(err.Error())
 	}
 	d := decoder{ctx: ctx, meter: m}
-	if d.expandVariables(root, values); d.err() == nil {
+	if f.lacksSecrets = d.expandVariables(root, values, optionalSecrets); d.err() == nil {
 		d.decode("the file", root, reflect.ValueOf(&f).Elem())
 	}
 	if d.failure != nil {

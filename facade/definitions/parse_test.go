@@ -29,7 +29,7 @@ func TestParseAcceptsEquivalentFiles(t *testing.T) {
 		"format 1": `{"format":1,"alarms":[],"queues":[{"name":"007","description":"Caf\u00e9 \ud83d\ude00","retention_hours":10.0,
 			"keep":null,"groups":["g"],"tags":[{"key":"v","value":"1.10"}]}]}`,
 	} {
-		f, err := parse(t.Context(), []byte(text), nil, new(meter))
+		f, err := parse(t.Context(), []byte(text), nil, false, new(meter))
 		if got, _ := json.Marshal(f.Queues); err != nil || string(got) != want {
 			t.Errorf("%s: got %s, %v", name, got, err)
 		}
@@ -75,7 +75,7 @@ func TestParseExplainsErrors(t *testing.T) {
 		{"topics: [{attributes: {Policy: {a: }}}]", "a value in Policy is missing"},
 		{"queues: [&a " + strings.Repeat("x", 10_000) + strings.Repeat(", *a", 1000) + "]", "too many values"},
 	} {
-		if _, err := parse(t.Context(), []byte(c.text), nil, new(meter)); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, err := parse(t.Context(), []byte(c.text), nil, false, new(meter)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.80q: got %v, want %s", c.text, err, c.want)
 		}
 	}
@@ -100,7 +100,7 @@ func TestParseConvertsAttributes(t *testing.T) {
 			files = append(files, fmt.Sprintf(`{"queues": [{"sqs_attributes": {%q: %s}}]}`, c.name, c.value))
 		}
 		for _, text := range files {
-			if f, err := parse(t.Context(), []byte(text), nil, new(meter)); err != nil || f.Queues[0].SQSAttributes[c.name] != c.want {
+			if f, err := parse(t.Context(), []byte(text), nil, false, new(meter)); err != nil || f.Queues[0].SQSAttributes[c.name] != c.want {
 				t.Errorf("%s: got %v, %v; want %s", text, f.Queues, err, c.want)
 			}
 		}
@@ -113,7 +113,7 @@ func TestParseWarnsOfTextThatACommentCuts(t *testing.T) {
 		"description: Order #1": 1, "description: #1 queue": 1, "tags:\n    color: #fff": 1, "groups:\n  - filter: body == 'a #b'": 1,
 		"description: Order # a comment": 0, `description: "Order #1" #comment`: 0, "retention_hours: 1 #hour": 0,
 	} {
-		if f, err := parse(t.Context(), []byte("queues:\n- name: a\n  "+line+"\n"), nil, new(meter)); err != nil || len(f.warnings) != want {
+		if f, err := parse(t.Context(), []byte("queues:\n- name: a\n  "+line+"\n"), nil, false, new(meter)); err != nil || len(f.warnings) != want {
 			t.Errorf("%s: got %q, %v; want %d warnings", line, f.warnings, err, want)
 		}
 	}
@@ -129,7 +129,7 @@ func TestParseWarnsOfWhatTemplatesLeave(t *testing.T) {
 		"groups:\n  - filter: body.env == '${ENV}'": "template variable",
 		"groups:": "[]", "keep: null": "[]", `description: ""`: "[]", "description: $5, or 5%": "[]", `groups: [{filter: ""}]`: "[]",
 	} {
-		if f, err := parse(t.Context(), []byte("queues:\n- name: a\n  "+line+"\n"), nil, new(meter)); err != nil || !strings.Contains(fmt.Sprint(f.warnings), want) {
+		if f, err := parse(t.Context(), []byte("queues:\n- name: a\n  "+line+"\n"), nil, false, new(meter)); err != nil || !strings.Contains(fmt.Sprint(f.warnings), want) {
 			t.Errorf("%s: got %q, %v; want %s", line, f.warnings, err, want)
 		}
 	}
@@ -140,7 +140,7 @@ func TestParseNeverQuotesASecret(t *testing.T) {
 	for _, symbol := range "*&!|>%@`[]{},#?:-'\"\\" {
 		for _, form := range []string{"secret: %ccanary", "secret: a%ccanary", "{secret: %ccanary}", "{secret: a%ccanary}"} {
 			line := fmt.Sprintf(form, symbol)
-			if f, err := parse(t.Context(), []byte("alarms:\n- webhooks:\n  - "+line), nil, new(meter)); strings.Contains(fmt.Sprint(f.warnings, err), "canary") {
+			if f, err := parse(t.Context(), []byte("alarms:\n- webhooks:\n  - "+line), nil, false, new(meter)); strings.Contains(fmt.Sprint(f.warnings, err), "canary") {
 				t.Errorf("%s: got %q, %v", line, f.warnings, err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"dms/facade/service"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
 	"dms/monitor/alarm"
@@ -73,6 +74,7 @@ type plan struct {
 
 	owner, adopt string
 	prune        bool
+	blind        bool // see planBlindly
 	// comparisons list the extra fields of the file's queues and topics, once their links are checked.
 	comparisons []func()
 	extras      []*Extra
@@ -150,8 +152,15 @@ func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, 
 		named: make(map[*domain.Group]*domain.Routing), namedAlarms: make(map[alarm.ID]bool), needed: make(map[string]string),
 	}
 	p.checkOwner(f)
-	if p.state, err = project.read(ctx, func(name string) bool { return queues[name] || topics[name] || watched[name] }); err != nil {
+	named := func(name string) bool { return queues[name] || topics[name] || watched[name] }
+	if p.state, err = project.read(ctx, named); err != nil {
 		return nil, err
+	}
+	if p.forViewer() {
+		if err := p.enforceDescribe(named); err != nil {
+			return nil, err
+		}
+		p.ctx = service.ForPreview(ctx)
 	}
 	p.checkQuota("queue", len(p.queues)-p.topics(), p.Limits.Queues, queues)
 	if p.checkQuota("topic", p.topics(), p.Limits.AllowedTopics(), topics); p.err() != nil { // before the costly checks
@@ -159,6 +168,9 @@ func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, 
 	}
 	if err := m.charge(f.planMemory()); err != nil {
 		return nil, err
+	}
+	if f.lacksSecrets || p.forViewer() {
+		p.planBlindly(&f)
 	}
 	p.planQueues(ctx, slices.SortedStableFunc(slices.Values(f.Queues), func(a, b Queue) int { return cmp.Compare(a.Name, b.Name) }))
 	p.planTopics(ctx, slices.SortedStableFunc(slices.Values(f.Topics), func(a, b Topic) int { return cmp.Compare(a.Name, b.Name) }))

@@ -59,7 +59,7 @@ func (it *item) changeAttributes(names []string, plan func()) {
 // enforcePolicies rejects the file if the present policy of a queue or topic denies one of its changes.
 func (p *plan) enforcePolicies() error {
 	for _, it := range p.items {
-		if p.Call == nil || it.queue == nil || it.Action == Create {
+		if p.Call == nil || p.forViewer() || it.queue == nil || it.Action == Create {
 			continue
 		}
 		actions := it.needs

@@ -33,6 +33,7 @@ type Extra struct {
 	Value  string `json:"value,omitempty"`
 	Action string `json:"action"`
 	Reason string `json:"reason,omitempty"` // why it is kept
+	Owner  string `json:"owner,omitempty"`  // if it is another file's
 	// Messages is how many messages its removal can lose.
 	Messages int64 `json:"messages"`
 	// Drift is false for what belongs to others, and for what files leave alone.
@@ -51,7 +52,7 @@ func (p *plan) addExtra(e Extra, owner string) *Extra {
 	case owner == "":
 		e.Reason = cmp.Or(e.Reason, "it has no owner")
 	case owner != p.owner:
-		e.Reason = fmt.Sprintf("it belongs to %q", owner)
+		e.Owner, e.Reason = owner, fmt.Sprintf("it belongs to %q", owner)
 	}
 	if e.Reason != "" {
 		e.Action = Keep

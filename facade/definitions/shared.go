@@ -128,7 +128,10 @@ func (it *item) subscribeToTopic(d SharedTopic, arn snstopic.ARN, label string, 
 	for _, name := range changed {
 		changes(it, label+": "+name, old[name], next[name])
 	}
-	if g.Name != "" && len(changed) == 0 && !have.Revoked || !it.check(label, p.Service.CheckSharedTopic(p.Call, arn, q.Name)) {
+	if g.Name != "" && len(changed) == 0 && !have.Revoked {
+		return
+	}
+	if !p.forViewer() && !it.check(label, p.Service.CheckSharedTopic(p.Call, arn, q.Name)) {
 		return
 	}
 	if have.Revoked {

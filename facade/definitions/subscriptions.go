@@ -24,6 +24,7 @@ type Subscription struct {
 	Delivery        *Delivery           `json:"delivery,omitempty"`
 
 	project tenancy.ProjectID // of both queues if it is not the topic's; their names are then ACCOUNT:NAME
+	group   string            // of the stored subscription that a blind plan takes it for
 }
 
 func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
@@ -238,7 +239,7 @@ func (d Subscription) groupName() string {
 	if d.URL == "" {
 		return snstopic.GroupName(d.Name)
 	}
-	return snstopic.HTTPGroupName(d.URL)
+	return cmp.Or(d.group, snstopic.HTTPGroupName(d.URL))
 }
 
 func (it *item) baseURL() string { return cmp.Or(it.plan.PublicURL, it.plan.BaseURL, it.plan.LocalURL) }

@@ -38,7 +38,8 @@ var (
 )
 
 // Resolve returns what a client sends for a file, with the values that lookup gives. The service reports any errors of the file.
-func Resolve(ctx context.Context, file []byte, lookup func(Variable) (string, error)) ([]byte, error) {
+// With optionalSecrets, it omits the secrets that lookup fails to give.
+func Resolve(ctx context.Context, file []byte, optionalSecrets bool, lookup func(Variable) (string, error)) ([]byte, error) {
 	s, err := scan(file)
 	if err != nil {
 		return file, nil
@@ -52,8 +53,11 @@ func Resolve(ctx context.Context, file []byte, lookup func(Variable) (string, er
 	if d.err() != nil || len(declared.Variables)+len(declared.Secrets) == 0 {
 		return file, nil
 	}
-	for _, v := range slices.Concat(declared.Variables, declared.Secrets) {
-		if values[v.Name], err = lookup(v); err != nil {
+	for i, v := range slices.Concat(declared.Variables, declared.Secrets) {
+		switch value, err := lookup(v); {
+		case err == nil:
+			values[v.Name] = value
+		case i < len(declared.Variables) || !optionalSecrets:
 			d.add(v.line, "%s: %v", v.Name, err)
 		}
 	}
@@ -95,22 +99,27 @@ func (d *decoder) declared(root *yaml.Node) (all declarations) {
 }
 
 // expandVariables replaces variables within the parsed values, so that they cannot add syntax. It leaves secrets to withSecrets.
-func (d *decoder) expandVariables(root *yaml.Node, values map[string]string) {
+// With optionalSecrets, a secret can lack its value, and the result reports whether one does.
+func (d *decoder) expandVariables(root *yaml.Node, values map[string]string, optionalSecrets bool) (lacksSecrets bool) {
 	declared := d.declared(root)
 	if d.err() != nil {
-		return
+		return false
 	}
-	take := func(all []Variable) map[string]string {
+	take := func(all []Variable, optional bool) map[string]string {
 		references := make(map[string]string)
 		for _, v := range all {
-			if references["${"+v.Name+"}"] = values[v.Name]; values[v.Name] == "" {
+			value := values[v.Name]
+			if value == "" && optional {
+				value, lacksSecrets = unknownSecret, true
+			} else if value == "" {
 				d.add(v.line, `%.64s has no value: only "dms apply" reads variables and secrets`, v.Name)
 			}
+			references["${"+v.Name+"}"] = value
 		}
 		return references
 	}
-	variables := take(declared.Variables)
-	d.secrets = take(declared.Secrets)
+	variables := take(declared.Variables, false)
+	d.secrets = take(declared.Secrets, optionalSecrets)
 	var walk func(*yaml.Node)
 	walk = func(node *yaml.Node) {
 		node.Value = d.expand(node, variables)
@@ -121,6 +130,7 @@ func (d *decoder) expandVariables(root *yaml.Node, values map[string]string) {
 	if len(variables) > 0 {
 		walk(root)
 	}
+	return lacksSecrets
 }
 
 func (d *decoder) expand(node *yaml.Node, references map[string]string) string {

@@ -44,7 +44,7 @@ func (c *Call) ParseQueueID(text string) (domain.QueueID, error) {
 
 // checkQueueScope rejects a queue-scoped caller if the request is not about one queue.
 func (c *Call) checkQueueScope() error {
-	if c.QueueScoped && c.Queue.Queue == "" && !c.Route.QueueScoped {
+	if c.QueueScoped && c.Queue.Queue == "" && c.QueueName == "" && !c.Route.QueueScoped {
 		return &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return nil
@@ -56,6 +56,9 @@ func (c *Call) May(p tenancy.Permission, queue domain.QueueID) bool {
 
 // Grants is May for another version of the caller's identity.
 func (c *Call) Grants(caller tenancy.Identity, p tenancy.Permission, queue domain.QueueID) bool {
+	if c.Shared() && queue == c.Queue.Queue { // no ID or prefix of the caller's project means this queue
+		return caller.CanOn(p, c.Project.ID, c.sharedARN)
+	}
 	return caller.CanOnNamed(p, c.Project.ID, string(queue), func() string { return c.nameOf(queue, new(error)) })
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"dms/facade/decode"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/audit"
@@ -34,6 +35,8 @@ type Call struct {
 	Item    string          // the last other path parameter, such as a job or an access key
 	Query   decode.Query
 	Body    []byte
+	// QueueName and GroupName are set if the URL has them instead of IDs. service.WithNames resolves them. QueueName can be an ARN.
+	QueueName, GroupName string
 
 	Signed      bool // authenticated with an access key
 	QueueScoped bool // the caller has permissions on single queues only
@@ -41,6 +44,7 @@ type Call struct {
 	VisibleNames map[string]bool
 
 	gate         *Gate
+	sharedARN    string             // see AuthorizeShared
 	upload       *upload            // nil unless the body is pending
 	cancel       context.CancelFunc // nil without a body
 	checkPending bool               // see DeferAuthFailures
@@ -85,13 +89,9 @@ func (c *Call) parseURL() error {
 		switch key {
 		case "project": // already parsed during authorization
 		case "queue":
-			c.Queue.Project = c.Project.ID
-			c.Queue.Queue, err = c.ParseQueueID(value)
-			object.Queue = string(c.Queue.Queue)
+			err = c.parseQueue(value)
 		case "group":
-			c.Group.QueueRef = c.Queue
-			c.Group.Group, err = domain.ParseGroupID(value)
-			object.Groups = []string{string(c.Group.Group)}
+			err = c.parseGroup(value)
 		case "alarm":
 			c.Alarm, err = parseAlarmID(value)
 			object.Alarm = string(c.Alarm)
@@ -109,6 +109,39 @@ func (c *Call) parseURL() error {
 		return errcode.Errorf(errcode.BadParameters, "the query of the URL is malformed")
 	}
 	c.Query.Values = query
+	return nil
+}
+
+// plainName matches every name that a queue, a topic or a group can have.
+var plainName = regexp.MustCompile(`^[\w-]{1,256}(\.fifo)?$`)
+
+// parseQueue reads the queue in a URL. A text in the form of an ID is never a name, so that no later queue gets the requests for a
+// deleted one.
+func (c *Call) parseQueue(text string) error {
+	id, err := domain.ParseQueueID(text)
+	if err == nil {
+		if err = c.Authorize(id); err == nil {
+			c.Queue, c.Info.Object.Queue = domain.QueueRef{Project: c.Project.ID, Queue: id}, text
+		}
+		return err
+	}
+	if _, _, isARN := policy.ParseARN(text); !isARN && !plainName.MatchString(strings.TrimPrefix(text, domain.TopicPrefix)) {
+		return errcode.Errorf(errcode.BadQueueID, "the queue in the path is neither an ID, a name nor an ARN")
+	}
+	c.QueueName = text
+	return nil
+}
+
+// parseGroup is parseQueue for a group.
+func (c *Call) parseGroup(text string) error {
+	switch id, err := domain.ParseGroupID(text); {
+	case err == nil:
+		c.Group, c.Info.Object.Groups = domain.GroupRef{QueueRef: c.Queue, Group: id}, []string{text}
+	case plainName.MatchString(text):
+		c.GroupName = text
+	default:
+		return errcode.Errorf(errcode.BadGroupID, "the consumer group in the path is neither an ID nor a name")
+	}
 	return nil
 }
 

@@ -29,6 +29,9 @@ var (
 	remove   = policy.Action{Queue: "SetQueueAttributes", Topic: "Unsubscribe"}
 )
 
+// CancelOperation names the cancellation of a delayed message in every API.
+const CancelOperation = "cancelMessage"
+
 // policyActions has the operations whose action does not follow from their permission or their name in AWS.
 var policyActions = map[string]policy.Action{
 	"deleteQueue": policy.Delete, "deleteTopic": policy.Delete,
@@ -39,7 +42,7 @@ var policyActions = map[string]policy.Action{
 	"shareQueue": policy.Named("AddPermission"), "unshareQueue": policy.Named("RemovePermission"),
 	"ackMessages": policy.Settle, "ackDeadLetters": policy.Settle, "extendMessages": extend, "extendDeadLetters": extend,
 	"purgeQueue": purge, "moveGroup": {Queue: "PurgeQueue", Topic: "SetSubscriptionAttributes"}, "skipMessage": discard, "deadLetterMessage": discard,
-	"redriveDeadLetters": move, "redriveToSource": move, "locateMessage": policy.Receive,
+	"redriveDeadLetters": move, "redriveToSource": move, "locateMessage": policy.Receive, CancelOperation: policy.Send,
 
 	// The body decides, so the handler enforces the policy.
 	"changeTags": {}, "subscribe": {}, "Subscribe": {}, "StartMessageMoveTask": {},
@@ -54,8 +57,9 @@ var managerOperations = []string{
 	"SetQueueAttributes", "SetTopicAttributes", "updateSQSAttributes", "setTopicAttributes",
 }
 
-// policyAction returns the action that the route performs on its queue.
-func (rt *Route) policyAction() policy.Action {
+// PolicyAction returns the action that the call's route performs on its queue.
+func (c *Call) PolicyAction() policy.Action {
+	rt := &c.Route
 	if action, listed := policyActions[rt.Action]; listed {
 		return action
 	}
@@ -77,7 +81,7 @@ func (c *Call) EnforceRoute(queue domain.QueueID) error {
 	if c.Route.Class == Admin && slices.Contains(managerOperations, c.Route.Action) && c.ManagesProject() {
 		return nil
 	}
-	return c.Enforce(queue, c.Route.policyAction())
+	return c.Enforce(queue, c.PolicyAction())
 }
 
 // Enforce returns AccessDenied if the policy of a queue or topic denies one of the actions to the caller.
@@ -160,10 +164,15 @@ func (c *Call) policyAllows(queue domain.QueueID, action policy.Action) bool {
 
 // PolicyRequest describes the call to the policy of a queue. account is that of the caller's project.
 func (c *Call) PolicyRequest(account string, queue domain.QueueID, action policy.Action) policy.Request {
+	permissions := c.Caller().Grants[c.Project.ID].On(string(queue), func() string { return c.nameOf(queue, new(error)) })
+	return c.requestWith(account, permissions, action)
+}
+
+// requestWith is PolicyRequest for a caller that has the given permissions on the queue, beside its roles.
+func (c *Call) requestWith(account string, permissions []tenancy.Permission, action policy.Action) policy.Request {
 	caller := c.Caller()
-	grant := caller.Grants[c.Project.ID]
-	roles := slices.Clip(grant.Roles)
-	for _, permission := range grant.On(string(queue), func() string { return c.nameOf(queue, new(error)) }) {
+	roles := slices.Clip(caller.Grants[c.Project.ID].Roles)
+	for _, permission := range permissions {
 		roles = append(roles, impliedRoles[permission])
 	}
 	r := policy.Request{Action: action, Account: account, Address: c.Info.address, Secure: c.Info.secure, Time: c.gate.deps.Now()}

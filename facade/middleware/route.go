@@ -28,6 +28,8 @@ type Route struct {
 	AnyMember bool
 	// QueueScoped admits queue-scoped callers although the URL names no queue. The handler must show only their queues.
 	QueueScoped bool
+	// Shareable admits the ARN of another project's queue in the URL. The handler must do no more than SQS or SNS allow there.
+	Shareable bool
 	// WhileFrozen admits callers although their project is frozen.
 	WhileFrozen bool
 	// SignedBody means that the body selects the operation, so a signature must always cover it.

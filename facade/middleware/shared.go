@@ -17,9 +17,22 @@ import (
 // Shared reports whether the call's queue belongs to another project.
 func (c *Call) Shared() bool { return c.Queue.Project != "" && c.Queue.Project != c.Project.ID }
 
+// AuthorizeShared is Authorize for a queue or topic of another project, given as a policy.ARN. It decides by the credential alone, so
+// its result reveals nothing about that project.
+func (c *Call) AuthorizeShared(arn string) error {
+	c.sharedARN = arn
+	switch caller := c.Caller(); {
+	case !c.QueueScoped, caller.CanOn(c.Route.Needs, c.Project.ID, arn):
+		return nil
+	case caller.CanOn(tenancy.Observe, c.Project.ID, arn):
+		return &errcode.Error{Code: errcode.AccessDenied}
+	}
+	return &errcode.Error{Code: errcode.QueueNotFound}
+}
+
 // SharedRequest describes the call to the policy of another project.
 func (c *Call) SharedRequest(action policy.Action) policy.Request {
-	r := c.PolicyRequest(c.gate.deps.Accounts.Of(c.Project.ID), "", action)
+	r := c.requestWith(c.gate.deps.Accounts.Of(c.Project.ID), c.Caller().Grants[c.Project.ID].Queues[c.sharedARN], action)
 	r.From = c.Project.ID
 	return r
 }

@@ -47,6 +47,8 @@ type Queues interface {
 	SharedTopics(context.Context, domain.QueueRef) ([]string, error)
 	NoteSharedTopic(ctx context.Context, queue domain.QueueRef, arn string) error
 	ForgetSharedTopic(ctx context.Context, queue domain.QueueRef, arn string) error
+	// CancelSharedMessage is CancelMessage for a message that the account of another project has sent.
+	CancelSharedMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID, sender string) error
 	// Policy returns the access policy of a queue or topic, or nil if none is enforced. Unless current is set, it may be cached.
 	Policy(ctx context.Context, ref domain.QueueRef, current bool) (*policy.Policy, error)
 
@@ -68,6 +70,8 @@ type Groups interface {
 	CreateSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error)
 	CreateSQSGroupNamed(context.Context, domain.QueueRef, ...string) (domain.GroupID, error)
 	Groups(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error)
+	// GroupNamed finds the group that has one of the names. Unless uncached is set, the result may come from a stale cache.
+	GroupNamed(ctx context.Context, ref domain.QueueRef, uncached bool, names ...string) (domain.GroupID, error)
 	// Routes lists a queue's groups without counters.
 	Routes(context.Context, domain.QueueRef) ([]domain.Group, error)
 	Consumers(context.Context, domain.GroupRef) (domain.Consumers, error)

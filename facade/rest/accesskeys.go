@@ -14,6 +14,7 @@ import (
 	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
@@ -58,7 +59,7 @@ func (a *Adapter) showAccessKey(c *middleware.Call) error {
 }
 
 func (a *Adapter) createAccessKey(c *middleware.Call) error {
-	change, err := parseKeyChange(c)
+	change, err := a.parseKeyChange(c)
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func (a *Adapter) createAccessKey(c *middleware.Call) error {
 }
 
 func (a *Adapter) changeAccessKey(c *middleware.Call) error {
-	change, err := parseKeyChange(c)
+	change, err := a.parseKeyChange(c)
 	if err != nil {
 		return err
 	}
@@ -123,7 +124,7 @@ func (a *Adapter) deleteAccessKey(c *middleware.Call) error {
 }
 
 // parseKeyChange parses the fields of an access key. An empty list of roles or queues counts as given.
-func parseKeyChange(c *middleware.Call) (tenancy.KeyChange, error) {
+func (a *Adapter) parseKeyChange(c *middleware.Call) (tenancy.KeyChange, error) {
 	req, err := decode.Body[api.KeyChange](c.Body)
 	k := tenancy.KeyChange{Description: req.Description, BasicAuth: req.BasicAuth}
 	if err != nil {
@@ -139,7 +140,7 @@ func parseKeyChange(c *middleware.Call) (tenancy.KeyChange, error) {
 		return k, nil
 	}
 	roles, badRoles := parseRoles(req.Roles)
-	queues, err := parseQueueGrants(c, req.Queues)
+	queues, err := a.parseQueueGrants(c, req.Queues)
 	k.Scope = &tenancy.KeyScope{Roles: roles, Queues: queues}
 	return k, cmp.Or(badRoles, err)
 }
@@ -167,7 +168,7 @@ func parseRoles(names []string) ([]tenancy.Role, error) {
 
 var namePrefix = regexp.MustCompile(`^(topic:[\w.-]{0,80}|[\w.-]{1,80})\*$`)
 
-func parseQueueGrants(c *middleware.Call, grants []api.QueueGrant) (map[string][]tenancy.Permission, error) {
+func (a *Adapter) parseQueueGrants(c *middleware.Call, grants []api.QueueGrant) (map[string][]tenancy.Permission, error) {
 	if grants == nil {
 		return nil, nil
 	}
@@ -175,27 +176,52 @@ func parseQueueGrants(c *middleware.Call, grants []api.QueueGrant) (map[string][
 		return nil, invalidf("a key can be limited to at most %d queues", tenancy.MaxKeyQueues)
 	}
 	queues := make(map[string][]tenancy.Permission)
-	_, err := decode.Each("queues", grants, func(g api.QueueGrant) (domain.QueueID, error) {
-		id, err := optional(g.Queue, func(text string) (domain.QueueID, error) {
-			if namePrefix.MatchString(text) {
-				return domain.QueueID(text), nil
-			} else if strings.Contains(text, "*") {
-				return "", invalidf(`a prefix is the start of a queue name and one "*", such as payments* or topic:payments*`)
-			}
-			return c.ParseQueueID(text)
-		})
-		switch _, twice := queues[string(id)]; {
+	_, err := decode.Each("queues", grants, func(g api.QueueGrant) (string, error) {
+		key, err := optional(g.Queue, func(text string) (string, error) { return a.parseGrantedQueue(c, text, g.Permissions) })
+		switch _, twice := queues[key]; {
 		case err != nil:
-		case id == "":
+		case key == "":
 			err = invalidf("an entry of queues has no queue_id")
 		case twice:
-			err = invalidf("queue %s is given twice", id)
+			err = invalidf("queue %s is given twice", key)
 		default:
-			queues[string(id)], err = parsePermissions(g.Permissions)
+			queues[key], err = parsePermissions(g.Permissions)
 		}
-		return id, err
+		return key, err
 	})
 	return queues, err
+}
+
+// parseGrantedQueue returns the key of tenancy.Grant.Queues for an ID, a prefix or an ARN.
+func (a *Adapter) parseGrantedQueue(c *middleware.Call, text string, permissions []string) (string, error) {
+	switch {
+	case strings.HasPrefix(text, "arn:"):
+		return a.parseSharedQueue(c, text, permissions)
+	case namePrefix.MatchString(text):
+		return text, nil
+	case strings.Contains(text, "*"):
+		return "", invalidf(`a prefix is the start of a queue name and one "*", such as payments* or topic:payments*`)
+	}
+	id, err := c.ParseQueueID(text)
+	return string(id), err
+}
+
+// parseSharedQueue looks nothing up, so that it reveals nothing about the other project.
+func (a *Adapter) parseSharedQueue(c *middleware.Call, arn string, permissions []string) (string, error) {
+	account, name, ok := policy.ParseARN(arn)
+	allowed := []string{tenancy.Observe.String(), tenancy.Produce.String(), tenancy.Consume.String()}
+	if strings.HasPrefix(name, domain.TopicPrefix) {
+		allowed = []string{tenancy.Produce.String()}
+	}
+	switch {
+	case !ok:
+		return "", invalidf("an ARN must name one queue or topic, as in arn:aws:sqs:REGION:ACCOUNT:NAME, and cannot have wildcards")
+	case account == a.svc.Account(c):
+		return "", invalidf("%s is in this project: give its ID instead", arn)
+	case slices.ContainsFunc(permissions, func(p string) bool { return !slices.Contains(allowed, p) }):
+		return "", invalidf("%s is in another project, so a key can have only these permissions on it: %s", arn, strings.Join(allowed, ", "))
+	}
+	return policy.ARN(account, name), nil
 }
 
 func parsePermissions(names []string) (all []tenancy.Permission, _ error) {

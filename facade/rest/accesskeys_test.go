@@ -5,7 +5,10 @@ import (
 	"testing"
 
 	"dms/facade/middleware"
+	"dms/facade/ports"
+	"dms/facade/service"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -27,8 +30,9 @@ func FuzzParseKeyChange(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
+	a := &Adapter{svc: &service.Service{Deps: &ports.Deps{}}}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		k, err := parseKeyChange(&middleware.Call{Body: body})
+		k, err := a.parseKeyChange(&middleware.Call{Body: body})
 		requireClientError(t, err, body)
 		if err != nil || k.Scope == nil {
 			return
@@ -37,7 +41,8 @@ func FuzzParseKeyChange(f *testing.F) {
 			t.Errorf("%q is read as %d queues and %d roles", body, len(k.Scope.Queues), len(k.Scope.Roles))
 		}
 		for queue := range k.Scope.Queues {
-			if _, err := domain.ParseQueueID(queue); err != nil {
+			_, _, isARN := policy.ParseARN(queue)
+			if _, err := domain.ParseQueueID(queue); err != nil && !isARN && !namePrefix.MatchString(queue) {
 				t.Errorf("%q has the queue %q", body, queue)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/tenancy/base/errcode"
 )
 
@@ -23,6 +24,11 @@ func (a *Adapter) acknowledge(c *middleware.Call, kind domain.Kind) error {
 	entries, independent, err := parseAcks(c.Body)
 	if err != nil {
 		return err
+	}
+	if c.Shared() && slices.ContainsFunc(entries, func(e domain.Ack) bool { return !e.Success }) {
+		if err := checkSharedRequeue(c, entries); err != nil {
+			return err
+		}
 	}
 	if kind == domain.Dead && slices.ContainsFunc(entries, isStoredLetter) {
 		return a.acknowledgeStored(c, entries, independent)
@@ -38,6 +44,14 @@ func (a *Adapter) acknowledge(c *middleware.Call, kind domain.Kind) error {
 		}
 	}
 	return c.JSON(http.StatusOK, api.AckResult{Success: settled, Fail: len(entries) - settled})
+}
+
+// checkSharedRequeue allows another project to fail or release messages only as SQS does.
+func checkSharedRequeue(c *middleware.Call, entries []domain.Ack) error {
+	if slices.ContainsFunc(entries, func(e domain.Ack) bool { return e.Reason != "" }) {
+		return errcode.Errorf(errcode.BadFields, "reason cannot be stored in the queue of another project")
+	}
+	return c.Enforce(c.Queue.Queue, policy.Named("ChangeMessageVisibility"))
 }
 
 func (a *Adapter) acknowledgeEach(c *middleware.Call, kind domain.Kind, entries []domain.Ack) error {

@@ -35,6 +35,25 @@ func (a *Adapter) exportDefinitions(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, f)
 }
 
+func (a *Adapter) checkDefinitions(c *middleware.Call) error {
+	o := definitions.Options{Check: true, Adopt: c.Query.Single("adopt"), Reserve: a.reserveForParsing(c)}
+	if c.Query.Flag("prune", false) {
+		o.Prune = "plan"
+	}
+	if c.Query.Err != nil {
+		return c.Query.Err
+	}
+	result, err := a.definitionsOf(c, c.Project, a.gate.BaseURL(c.Request)).Apply(c.Context(), c.Body, o)
+	if err != nil {
+		return err
+	}
+	return c.JSON(http.StatusOK, result)
+}
+
+func (a *Adapter) reserveForParsing(c *middleware.Call) func(bytes int64) (release func(), _ error) {
+	return func(bytes int64) (func(), error) { return a.gate.ReserveMemory(c, tenancy.MemoryParsing, bytes) }
+}
+
 func (a *Adapter) applyDefinitions(c *middleware.Call) error {
 	o := definitions.Options{
 		DryRun: c.Query.Flag("dry_run", false), Prune: c.Query.Values.Get("prune"), DeleteMessages: c.Query.Flag("delete_messages", false),
@@ -54,7 +73,7 @@ func (a *Adapter) applyDefinitions(c *middleware.Call) error {
 	if o.DryRun {
 		c.Route.Action, c.Info.DryRun = "previewDefinitions", true
 	}
-	o.Reserve = func(bytes int64) (func(), error) { return a.gate.ReserveMemory(c, tenancy.MemoryParsing, bytes) }
+	o.Reserve = a.reserveForParsing(c)
 	result, err := a.definitionsOf(c, c.Project, a.gate.BaseURL(c.Request)).Apply(c.Context(), c.Body, o)
 	object := &c.Info.Object
 	object.Unchanged = err == nil && !o.DryRun && !result.Writes

@@ -30,6 +30,13 @@ func (a *Adapter) sendLines(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
+	if c.Shared() { // before the first part is stored
+		for _, messages := range batch.Parts() {
+			if err := a.svc.CheckSharedSend(c, messages); err != nil {
+				return err
+			}
+		}
+	}
 	stored := 0
 	for part, messages := range batch.Parts() {
 		sent, err := a.svc.Send(c, domain.Send{Messages: messages, Key: key, Series: &batch.Series, Part: part})

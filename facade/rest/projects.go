@@ -222,7 +222,7 @@ func applyProjectChange(p tenancy.Project, change api.ProjectChange) (tenancy.Pr
 const freezeTimeout = 3 * time.Minute
 
 func (a *Adapter) showState(c *middleware.Call) error {
-	return c.JSON(http.StatusOK, api.ProjectState{Frozen: c.Project.Frozen, Held: c.Project.Held})
+	return c.JSON(http.StatusOK, api.ProjectState{Account: a.svc.Account(c), Frozen: c.Project.Frozen, Held: c.Project.Held})
 }
 
 func (a *Adapter) freezeProject(c *middleware.Call, id tenancy.ProjectID) error {

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"net/http"
+	"strings"
 
 	"dms/facade/definitions"
 	"dms/facade/middleware"
@@ -39,7 +40,13 @@ func (a *Adapter) Routes() []middleware.Route {
 			versioned = append(versioned, rt)
 		}
 	}
-	return append(versioned, a.v2Routes()...)
+	all := append(versioned, a.v2Routes()...)
+	for i, rt := range all {
+		if strings.Contains(rt.Pattern, "{queue}") {
+			all[i].Handler = a.svc.WithNames(strings.Contains(rt.Pattern, "/topics/"), rt.Handler)
+		}
+	}
+	return all
 }
 
 // versionedRoutes are served below every prefix of versions.
@@ -63,9 +70,9 @@ func (a *Adapter) versionedRoutes() []middleware.Route {
 		{Method: get, Pattern: queue + "/resourcePathGroups", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.listGroups},
 		{Method: del, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.deleteGroup},
 
-		{Method: post, Pattern: queue + "/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, MaxBody: sendBody, Stores: true, Handler: a.sendMessages},
-		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Live, a.consume)},
-		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.acknowledge)},
+		{Method: post, Pattern: queue + "/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, MaxBody: sendBody, Stores: true, Shareable: true, Handler: a.sendMessages},
+		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, MaxBody: middleware.NoBody, Shareable: true, Handler: forKind(domain.Live, a.consume)},
+		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Shareable: true, Handler: forKind(domain.Live, a.acknowledge)},
 		{Method: get, Pattern: group + "/deadletters", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Dead, a.consume)},
 		{Method: post, Pattern: group + "/deadletters/ack", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.acknowledge)},
 
@@ -105,13 +112,13 @@ func (a *Adapter) v2Routes() []middleware.Route {
 	)
 	return []middleware.Route{
 		// These send and consume with higher limits. The acknowledgement routes already accept a whole bulk batch.
-		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: domain.MaxBulkBytes, Stores: true, Handler: a.sendBulk},
+		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: domain.MaxBulkBytes, Stores: true, Shareable: true, Handler: a.sendBulk},
 		{Method: post, Pattern: queue + "/bulk/import", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: importBody, Stores: true, Handler: a.importMessages},
 		{
 			Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: lines.MaxBytes, Stores: true,
-			Timeout: linesTimeout, WorkMemory: lines.Memory, Protocol: shipperProtocol{}, Handler: a.sendLines,
+			Timeout: linesTimeout, WorkMemory: lines.Memory, Protocol: shipperProtocol{}, Shareable: true, Handler: a.sendLines,
 		},
-		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, Bulk: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Live, a.consume)},
+		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, Bulk: true, MaxBody: middleware.NoBody, Shareable: true, Handler: forKind(domain.Live, a.consume)},
 		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, Bulk: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Dead, a.consume)},
 
 		{Method: get, Pattern: "/v2/{project}/metrics", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.showMetrics},
@@ -126,6 +133,7 @@ func (a *Adapter) v2Routes() []middleware.Route {
 
 		{Method: get, Pattern: project + "/definitions", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.exportDefinitions},
 		{Method: post, Pattern: project + "/definitions", Needs: tenancy.Manage, MaxBody: definitions.MaxFileSize, Stores: true, Handler: a.applyDefinitions},
+		{Method: post, Pattern: project + "/definitions/check", Needs: tenancy.Observe, MaxBody: definitions.MaxFileSize, Handler: a.checkDefinitions},
 
 		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.updateQueue)},
 		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.updateGroup)},
@@ -134,7 +142,7 @@ func (a *Adapter) v2Routes() []middleware.Route {
 		{Method: get, Pattern: queue + "/messages", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.peekMessages},
 		{Method: get, Pattern: queue + "/messages/{sequence}", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.showMessage},
 		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.locateMessage},
-		{Method: del, Pattern: queue + "/delayed/{message_id}", Needs: tenancy.Produce, Class: middleware.Acks, MaxBody: middleware.NoBody, Handler: a.cancelMessage},
+		{Method: del, Pattern: queue + "/delayed/{message_id}", Needs: tenancy.Produce, Class: middleware.Acks, MaxBody: middleware.NoBody, Shareable: true, Handler: a.cancelMessage},
 		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Handler: withBody(a.testFilter)},
 		{Method: post, Pattern: queue + "/share", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.shareQueue)},
 		{Method: post, Pattern: queue + "/unshare", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.unshareQueue)},
@@ -143,7 +151,7 @@ func (a *Adapter) v2Routes() []middleware.Route {
 		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.redriveDeadLetters},
 		{Method: get, Pattern: group + "/consumers", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.listConsumers},
 		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.seekGroup)},
-		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.extend)},
+		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Shareable: true, Handler: forKind(domain.Live, a.extend)},
 		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.extend)},
 
 		{Method: get, Pattern: project + "/state", Needs: tenancy.Observe, QueueScoped: true, WhileFrozen: true, MaxBody: middleware.NoBody, Handler: a.showState},

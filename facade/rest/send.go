@@ -40,6 +40,11 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 	if err := a.checkForSQS(c, req); err != nil {
 		return err
 	}
+	if c.Shared() {
+		if err := a.svc.CheckSharedSend(c, req.messages); err != nil {
+			return err
+		}
+	}
 	send := domain.Send{Messages: req.messages, Key: key}
 	if err := a.svc.Deduplicate(c, &send, req.keys); err != nil {
 		return err

@@ -52,7 +52,7 @@ func (a *Adapter) listCauses(c *middleware.Call) error {
 func (a *Adapter) cancelMessage(c *middleware.Call) error {
 	id, err := parseMessageID(c.Item)
 	if err == nil {
-		err = a.Broker.CancelMessage(c.Context(), c.Queue, id)
+		err = a.svc.CancelMessage(c, id)
 	}
 	return noContent(c, err)
 }

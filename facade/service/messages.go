@@ -47,6 +47,14 @@ func (s *Service) Send(c *middleware.Call, req domain.Send) ([]domain.Sent, erro
 	return sent, err
 }
 
+// CancelMessage cancels a delayed message of c.Queue for all APIs. Another project can cancel only the messages that it has sent.
+func (s *Service) CancelMessage(c *middleware.Call, id domain.MessageID) error {
+	if c.Shared() {
+		return s.Broker.CancelSharedMessage(c.Context(), c.Queue, id, s.Account(c))
+	}
+	return s.Broker.CancelMessage(c.Context(), c.Queue, id)
+}
+
 // CheckSettings calls accepts with the cached settings of c.Queue. If it rejects anything, it calls it again with the current
 // settings, because another node may have changed or recreated the queue. It returns the settings of the last call.
 func (s *Service) CheckSettings(c *middleware.Call, accepts func(domain.Queue) bool) (domain.Queue, error) {

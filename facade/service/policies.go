@@ -74,7 +74,7 @@ func (s *Service) AcceptPolicy(ctx context.Context, ref domain.QueueRef, name st
 		return awserr.Errorf(awserr.InvalidAttributeValue, "Invalid value for the parameter Policy. Reason: %s stands for a name that the key which read the policy may not see.", hiddenName)
 	}
 	caller, known := tenancy.FromContext(ctx)
-	mayConsume := !known || caller.CanOnNamed(tenancy.Consume, project, string(ref.Queue), func() string { return name })
+	mayConsume := !known || ctx.Value(previewKey{}) != nil || caller.CanOnNamed(tenancy.Consume, project, string(ref.Queue), func() string { return name })
 	var accounts []string
 	for _, g := range after.Grants() {
 		if g.Reveals() && !mayConsume {
@@ -88,6 +88,13 @@ func (s *Service) AcceptPolicy(ctx context.Context, ref domain.QueueRef, name st
 	}
 	s.policySource(project, name, next).Confirm(next, grantees)
 	return err
+}
+
+type previewKey struct{}
+
+// ForPreview returns a context in which AcceptPolicy checks no permission. Its results must not be stored.
+func ForPreview(ctx context.Context) context.Context {
+	return context.WithValue(ctx, previewKey{}, true)
 }
 
 // A statementEdit marks the context of a change of single statements. Unlike setting the policy, it puts only the grants of one

@@ -24,15 +24,20 @@ const Unlimited = math.MaxInt
 func isTopicName(name string) bool { return strings.HasPrefix(name, domain.TopicPrefix) }
 
 // FindQueue sets c.Queue to the queue with this name, if the caller may perform the call's action on it. account is "" for the
-// caller's own. It finds no topics. Unless uncached is set, it may find a queue that was deleted.
+// caller's own. Only a cancellation finds a topic, because SNS has no action for one. Unless uncached is set, it may find a queue
+// that was deleted.
 func (s *Service) FindQueue(c *middleware.Call, account, name string, uncached bool) error {
+	operation := c.PolicyAction().Queue
+	if isTopicName(name) {
+		operation = c.PolicyAction().Topic
+	}
 	switch {
-	case isTopicName(name):
+	case isTopicName(name) && c.Route.Action != middleware.CancelOperation:
 		return &errcode.Error{Code: errcode.QueueNotFound}
 	case s.OwnsAccount(c, account):
 		return s.find(c, name, uncached)
 	}
-	return s.findShared(c, c.Route.Action, account, name, "", uncached)
+	return s.findShared(c, operation, account, name, "", uncached)
 }
 
 func (s *Service) find(c *middleware.Call, name string, uncached bool) error {

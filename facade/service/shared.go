@@ -9,6 +9,8 @@ import (
 
 	"dms/facade/apierror"
 	"dms/facade/middleware"
+	"dms/facade/service/snstopic"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
 	"dms/tenancy"
@@ -39,10 +41,13 @@ var (
 func (s *Service) findShared(c *middleware.Call, operation, account, name, endpoint string, uncached bool) error {
 	begin, action, subscriber := time.Now(), policy.Named(operation), slices.Contains(subscriberActions, operation)
 	switch {
-	case c.QueueScoped, !subscriber && !slices.Contains(grantedActions, action.Queue):
+	case c.QueueScoped && (subscriber || operation == "Subscribe"), !subscriber && !slices.Contains(grantedActions, action.Queue):
 		return &errcode.Error{Code: errcode.QueueNotFound}
 	case subscriber:
 		action = policy.Receive
+	}
+	if err := c.AuthorizeShared(policy.ARN(account, name)); err != nil {
+		return err
 	}
 	r := c.SharedRequest(action)
 	if endpoint != "" {
@@ -86,10 +91,42 @@ func (s *Service) Owner(c *middleware.Call) string {
 	return s.Account(c)
 }
 
+// CheckSharedSend rejects the messages that another project could not send to the call's queue or topic through SQS or SNS.
+func (s *Service) CheckSharedSend(c *middleware.Call, messages []domain.Message) error {
+	if slices.ContainsFunc(messages, func(m domain.Message) bool { return len(m.MessageTags) > 0 || m.Origin != domain.Origin{} }) {
+		return errcode.Errorf(errcode.BadFields, "a message for another project cannot have tags or a source_id")
+	}
+	var limit, largest int
+	q, err := s.CheckSettings(c, func(q domain.Queue) bool {
+		if limit = sqsqueue.StoredAttributes(q).Number(sqsqueue.MaximumMessageSize); q.IsTopic() {
+			limit = snstopic.TopicOf(q.NewQueue).MaxMessageSize()
+		}
+		for _, m := range messages {
+			if len(m.Payload) > limit { // the payload is never smaller than the content
+				content, _ := sqsqueue.ReadContent(m.Payload) // the handler has encoded it
+				largest = max(largest, len(content.Body)+content.Attributes.Size())
+			}
+		}
+		return largest <= limit
+	})
+	switch {
+	case err != nil:
+		return err
+	case largest > limit:
+		return errcode.Errorf(errcode.MessageTooBig, "a message has %d bytes, more than the destination's MaximumMessageSize of %d", largest, limit)
+	case q.Mode == domain.FIFO && slices.ContainsFunc(messages, func(m domain.Message) bool { return m.Delay > 0 || !m.At.IsZero() }):
+		return errcode.Errorf(errcode.BadFields, "a message for another project's FIFO queue or topic cannot have a delay")
+	}
+	return nil
+}
+
 // sendShared is Broker.Send to another project's queue. A sender cannot suppress or detect the messages of other projects by their
-// deduplication IDs, and learns nothing about the owner's storage.
+// deduplication IDs or idempotency keys, and learns nothing about the owner's storage.
 func (s *Service) sendShared(ctx context.Context, c *middleware.Call, req domain.Send) ([]domain.Sent, error) {
 	account := s.Account(c)
+	if req.Key != "" {
+		req.Key = account + "\n" + req.Key
+	}
 	for i := range req.Messages {
 		m := &req.Messages[i]
 		if m.Sender = account; m.Once != "" {
@@ -111,6 +148,9 @@ func (s *Service) sendShared(ctx context.Context, c *middleware.Call, req domain
 
 // receiveShared is Broker.Receive from another project's queue. It stops waiting when the grant is revoked.
 func (s *Service) receiveShared(ctx context.Context, c *middleware.Call, rec domain.Receive) (domain.Batch, error) {
+	if len(rec.MessageTags) > 0 {
+		return domain.Batch{}, errcode.Errorf(errcode.BadParameters, "tag cannot filter the queue of another project")
+	}
 	if rec.Attempt != "" {
 		rec.Attempt = s.Account(c) + "\n" + rec.Attempt
 	}

@@ -39,8 +39,8 @@ func New(s *service.Service) aws.API {
 		"SendMessage":                  {Needs: tenancy.Produce, Class: middleware.Sends, Stores: true, Handle: withQueue(s, a.sendMessage)},
 		"SendMessageBatch":             {Needs: tenancy.Produce, Class: middleware.Sends, Stores: true, Handle: withQueue(s, a.sendMessageBatch)},
 		"ReceiveMessage":               {Needs: tenancy.Consume, Class: middleware.Polls, Handle: a.receiveMessage},
-		"DeleteMessage":                {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.deleteMessage)},
-		"DeleteMessageBatch":           {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.deleteMessageBatch)},
+		"DeleteMessage":                {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.deleteMessage), Variant: cancellation(withQueue(s, a.cancelMessage))},
+		"DeleteMessageBatch":           {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.deleteMessageBatch), Variant: cancellation(withQueue(s, a.cancelMessageBatch))},
 		"ChangeMessageVisibility":      {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.changeVisibility)},
 		"ChangeMessageVisibilityBatch": {Needs: tenancy.Consume, Class: middleware.Acks, Handle: withQueue(s, a.changeVisibilityBatch)},
 	}}

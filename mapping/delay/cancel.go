@@ -114,8 +114,14 @@ func NewCanceller() *Canceller { return &Canceller{hints: newHints()} }
 
 // Cancel removes a delayed message. If it returns nil, the message is never delivered. After errcode.TooLate it is not cancelled.
 func (c *Canceller) Cancel(ctx context.Context, p *store.Project, queue domain.QueueID, id domain.MessageID) error {
+	return c.CancelFrom(ctx, p, queue, id, "")
+}
+
+// CancelFrom is Cancel. Unless sender is "", it treats a message with another domain.Message.Sender as missing.
+func (c *Canceller) CancelFrom(ctx context.Context, p *store.Project, queue domain.QueueID, id domain.MessageID, sender string) error {
 	for confirmed := false; ; confirmed = true {
 		found, err := findDelayed(ctx, p.Account, queue, id, c.hints)
+		found = slices.DeleteFunc(found, func(m jsclient.Message) bool { return sender != "" && schema.LineageOf(m).Sender != sender })
 		for _, m := range found {
 			if err == nil {
 				err = c.cancel(ctx, p, m)

@@ -3,6 +3,7 @@ package policy
 import (
 	"encoding/json"
 	"net/netip"
+	"regexp"
 	"strings"
 	"time"
 
@@ -77,6 +78,20 @@ func ARN(account, name string) string {
 		return "arn:aws:sns::" + account + ":" + topic
 	}
 	return "arn:aws:sqs::" + account + ":" + name
+}
+
+var queueOrTopicARN = regexp.MustCompile(`^arn:[\w-]{1,32}:(sqs|sns):[\w-]{0,32}:([0-9]{12}):([\w-]{1,256}(?:\.fifo)?)$`)
+
+// ParseARN returns the arguments of ARN for the ARN of one queue or topic, which can have any region.
+func ParseARN(text string) (account, name string, ok bool) {
+	parts := queueOrTopicARN.FindStringSubmatch(text)
+	switch {
+	case parts == nil:
+		return "", "", false
+	case parts[1] == "sns":
+		return parts[2], domain.TopicPrefix + parts[3], true
+	}
+	return parts[2], parts[3], true
 }
 
 // SplitARN returns the account and the name in a result of ARN.

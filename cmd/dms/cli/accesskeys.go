@@ -149,7 +149,7 @@ func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
 	f.StringVar(&o.description, "description", "", "description of the key")
 	allowEmpty(cmd, "description")
 	f.StringSliceVar(&o.roles, "role", defaultRoles, "viewer, producer, consumer, manager or operator; repeatable")
-	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue, or to a prefix such as 'payments*', instead of granting roles; repeatable")
+	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue, a prefix such as 'payments*', or the ARN of another project's queue or topic; repeatable")
 	f.StringSliceVar(&o.permissions, "permission", nil, "with --queue: observe, produce, consume, inspect or manage; repeatable")
 	f.DurationVar(&o.lifetime, "expires-in", 0, "time until the key expires; 0 is never, if the service allows that")
 	f.BoolVar(&o.basicAuth, "basic-auth", false, "allow HTTP Basic authentication, for a key that can only send")
@@ -165,7 +165,7 @@ func (o *keyOptions) request(s *session) (body api.KeyChange, _ error) {
 			return body, Usage("--queue and --permission must be set together")
 		}
 		for _, name := range o.queues {
-			if !strings.Contains(name, "*") {
+			if !strings.Contains(name, "*") && !isARN(name) {
 				q, err := s.queue(name)
 				if err != nil {
 					return body, err

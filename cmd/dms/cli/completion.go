@@ -64,7 +64,7 @@ func complete(cmd *cobra.Command, names, args []string) (found []string) {
 	switch names[len(args)] {
 	case "QUEUE":
 		listed("/queues", "queues", "name")
-	case "GROUP":
+	case "GROUP", "[GROUP]":
 		if q, err := s.queue(args[len(args)-1]); err == nil {
 			listed("/queues/"+q.ID+"/groups", "groups", "name")
 		}

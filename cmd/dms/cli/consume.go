@@ -26,8 +26,15 @@ type consumer struct {
 
 func newConsume() *cobra.Command {
 	var c consumer
-	cmd := call("consume QUEUE GROUP", "Consume messages as a member of a consumer group", func(s *session, args []string) error {
+	cmd := call("consume QUEUE [GROUP]", "Consume messages as a member of a consumer group", func(s *session, args []string) error {
+		if len(args) == 1 && isARN(args[0]) {
+			args = append(args, "sqs")
+		}
 		switch {
+		case len(args) == 1:
+			return Usage("missing argument: expected QUEUE GROUP")
+		case c.request.Dead && isARN(args[0]):
+			return Usage("--dead needs the name of a queue in this project")
 		case c.follow && s.changed("max"):
 			return Usage("--follow cannot be combined with --max")
 		case c.limit < 1:
@@ -43,7 +50,7 @@ func newConsume() *cobra.Command {
 		}
 		// Without an acknowledgement or a printed receipt handle, the command only looks at the messages.
 		c.request.ReleaseOnTimeout = !c.ack && s.format == "table"
-		q, g, err := s.group(args[0], args[1])
+		q, g, err := s.groupOrARN(args[0], args[1])
 		if err != nil {
 			return err
 		}
@@ -61,7 +68,10 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 With neither such output nor --ack, the timeout does not count as a failed attempt.
 
 --dead includes the group's dead letters in its dead-letter queue. Those stay visible
-to other consumers until they are acknowledged.`
+to other consumers until they are acknowledged.
+
+QUEUE can be the ARN of a queue that another project shares. GROUP is then "sqs", and
+can be omitted.`
 	f := cmd.Flags()
 	f.IntVar(&c.limit, "max", domain.MaxBatch, "maximum number of messages; above 10, poll until none arrive")
 	f.DurationVar(&c.request.Wait, "wait", 3*time.Second, "long-poll timeout, 1s to 60s")
@@ -200,13 +210,17 @@ func newSettle(name, short, status string) *cobra.Command {
 	var dead bool
 	var delay time.Duration
 	var reason string
-	cmd := call(name+" QUEUE GROUP HANDLE...", short, onGroup(func(s *session, q string, g api.Group, args []string) error {
+	cmd := call(name+" QUEUE GROUP HANDLE...", short, func(s *session, args []string) error {
+		q, g, err := s.groupOrARN(args[0], args[1])
+		if err != nil {
+			return err
+		}
 		var acks []api.Ack
 		for _, handle := range args[2:] {
 			acks = append(acks, api.Ack{Handler: handle, Status: &status, Delay: api.UnlessZero(client.Seconds(delay)), Reason: api.UnlessZero(reason)})
 		}
 		return s.settle(q, g.ID, dead, acks)
-	}), "dms message "+name+` orders billing "$HANDLE"`)
+	}, "dms message "+name+` orders billing "$HANDLE"`)
 	cmd.Flags().BoolVar(&dead, "dead", false, "the receipt handles belong to dead letters")
 	if status != "success" {
 		cmd.Flags().DurationVar(&delay, "delay", 0, "delay before redelivery")

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,11 +48,11 @@ func newApply() *cobra.Command {
 		if o.DeleteMessages && !prune {
 			return Usage("--delete-messages requires --prune")
 		}
-		file, err := ResolveDefinitions(s.cmd, args[0])
+		file, err := resolveDefinitions(s.cmd, args[0], check)
 		if err != nil {
 			return err
 		}
-		if o.DryRun = o.DryRun || check; prune {
+		if o.DryRun, o.Check = o.DryRun || check, check; prune {
 			o.Prune = "plan"
 		}
 		if prune && !o.DryRun {
@@ -80,7 +81,9 @@ stay without --prune. Repeating the command is safe.
 or adopted. It shows the plan and asks first; without a terminal it needs --yes.
 
 A setting that is immutable or could delete messages is not applied. Its object is
-listed as "differs", and the exit status is 1.`
+listed as "differs", and the exit status is 1.
+
+--check needs neither the file's secrets nor more than the viewer role.`
 	f := cmd.Flags()
 	f.BoolVar(&o.DryRun, "dry-run", false, "validate the file and show the changes without applying them")
 	f.BoolVar(&check, "check", false, "like --dry-run, but exit with 3 if the project differs from the file")
@@ -134,11 +137,15 @@ func (s *session) prune(file []byte, o definitions.Options) error {
 
 // ResolveDefinitions reads a definitions file with its variables and secrets. Their paths are relative to the file.
 func ResolveDefinitions(cmd *cobra.Command, path string) ([]byte, error) {
+	return resolveDefinitions(cmd, path, false)
+}
+
+func resolveDefinitions(cmd *cobra.Command, path string, optionalSecrets bool) ([]byte, error) {
 	file, err := ReadDefinitions(cmd, path)
 	if err != nil {
 		return nil, err
 	}
-	return definitions.Resolve(cmd.Context(), file, func(v definitions.Variable) (string, error) {
+	return definitions.Resolve(cmd.Context(), file, optionalSecrets, func(v definitions.Variable) (string, error) {
 		if v.File == "" {
 			if value := textfile.Trim(os.Getenv(v.Name)); value != "" {
 				return value, nil
@@ -166,6 +173,11 @@ func ReadDefinitions(cmd *cobra.Command, path string) ([]byte, error) {
 
 // apply repeats the request until the service has finished. The first response lists all changes.
 func (s *session) apply(file []byte, o definitions.Options) (definitions.Result, error) {
+	if o.Check { // a server up to 0.8.0 has only the dry run
+		if result, err := s.CheckDefinitions(s.cmd.Context(), file, o); !hasStatus(err, http.StatusNotFound) {
+			return result, err
+		}
+	}
 	status := newProgress(s.cmd)
 	defer status.clear()
 	first, err := s.ApplyDefinitions(s.cmd.Context(), file, o)
@@ -188,11 +200,12 @@ func (s *session) showApplied(result definitions.Result) error {
 	for _, c := range result.Changes {
 		table = append(table, []string{c.Kind, c.Name, c.Action, strings.Join(c.Details, "; ")})
 	}
-	if len(result.Extra) > 0 {
+	extra, others := splitOtherOwners(result.Extra)
+	if len(extra) > 0 {
 		table = append(table, nil, []string{"NOT IN THE FILE", "NAME", "WITH --prune", "DETAILS"})
 	}
 	kept := 0
-	for _, e := range result.Extra {
+	for _, e := range extra {
 		details := []string{e.Field, e.Value, e.Reason}
 		if e.Messages > 0 {
 			details[2] = "loses " + map[string]string{definitions.Reset: "up to "}[e.Action] + Counted(e.Messages, "message")
@@ -207,11 +220,38 @@ func (s *session) showApplied(result definitions.Result) error {
 	if kept > maxKept {
 		table = append(table, []string{fmt.Sprintf("and %d more to keep; --output json lists them", kept-maxKept)})
 	}
-	err := s.Show(result, table)
-	for _, warning := range result.Warnings {
-		s.cmd.PrintErrln("warning:", Plain(warning))
+	if others != "" {
+		table = append(table, nil, []string{others})
 	}
+	err := s.Show(result, table)
+	s.printWarnings(result.Warnings)
 	return err
+}
+
+// maxOwners limits the owners that a summary names.
+const maxOwners = 5
+
+// splitOtherOwners returns the extras without the objects of other files, and a line that sums those up, or "".
+func splitOtherOwners(all []*definitions.Extra) (rest []*definitions.Extra, summary string) {
+	counts := make(map[string]int)
+	for _, e := range all {
+		if e.Owner == "" || e.Field != "" || e.Drift {
+			rest = append(rest, e)
+		} else {
+			counts[e.Owner]++
+		}
+	}
+	if len(counts) == 0 {
+		return rest, ""
+	}
+	var owners []string
+	for _, owner := range slices.Sorted(maps.Keys(counts)) {
+		owners = append(owners, fmt.Sprintf("%s: %d", owner, counts[owner]))
+	}
+	if len(owners) > maxOwners {
+		owners = append(owners[:maxOwners], fmt.Sprintf("and %d more", len(owners)-maxOwners))
+	}
+	return rest, fmt.Sprintf("kept: %s of other owners (%s)", Counted(len(all)-len(rest), "object"), strings.Join(owners, ", "))
 }
 
 func notApplied(result definitions.Result) error {

@@ -54,7 +54,7 @@ func newSend() *cobra.Command {
 		if err := schedule.apply(s, &b.template); err != nil {
 			return err
 		}
-		q, err := s.queue(args[0])
+		q, err := s.queueOrARN(args[0])
 		if err != nil {
 			return err
 		}
@@ -72,7 +72,8 @@ func newSend() *cobra.Command {
 		`dms message send orders --json --file order.json`,
 		`dms message send payments.fifo "pay 18" --group-key customer-7 --dedup-id order-18`)
 	cmd.Long = `Send one message per BODY argument, per --file, or per line of standard input,
-which is read without BODY or for the BODY "-".
+which is read without BODY or for the BODY "-". QUEUE can be the ARN of a queue or
+topic that another project shares.
 
 Input must be UTF-8, or UTF-16 with a byte order mark. Lines may end in LF or CRLF
 (or CR, if there is no LF), and blank lines are skipped. With --file, line endings
@@ -87,7 +88,7 @@ the service confirmed, and the error names the input to resume from.`
 	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
 	schedule.addTo(cmd)
 	f.StringVar(&dedupID, "dedup-id", "", dedupUsage)
-	f.BoolVar(&b.printIDs, "ids", false, `also print the ID of each message, for "dms message show" and "dms message cancel"`)
+	f.BoolVar(&b.printIDs, "ids", false, `print the ID of each message, and the count on standard error`)
 	f.BoolVar(&b.isJSON, "json", false, "treat bodies as JSON instead of text")
 	return cmd
 }
@@ -185,7 +186,9 @@ func (b *sender) run(s *session, all iter.Seq[input]) error {
 	}
 	result, table := map[string]any{"sent": b.sent}, [][]string{{fmt.Sprintf("%d sent", b.sent)}}
 	if b.printIDs {
-		result["ids"] = append([]string{}, b.ids...)
+		if result["ids"], table = append([]string{}, b.ids...), [][]string{}; s.format == "table" {
+			s.cmd.PrintErrf("%d sent\n", b.sent)
+		}
 	}
 	for _, id := range b.ids {
 		table = append(table, []string{id})

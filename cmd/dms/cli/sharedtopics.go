@@ -61,7 +61,7 @@ func (o *subscribeFlags) subscribeShared(s *session, arn string, _ []string) err
 	parts := strings.Split(arn, ":") // the server has accepted it
 	test := api.PolicyTest{Action: "SendMessage", Account: parts[4], Source: "topic:" + parts[5]}
 	if s.Call(s.cmd.Context(), http.MethodPost, "/queues/"+q.ID+"/policy-test", test, &result) == nil && result.Denied {
-		s.cmd.PrintErrln(Plain(fmt.Sprintf("warning: messages wait until the policy of queue %q allows sqs:SendMessage with aws:SourceArn %s", q.Name, arn)))
+		s.cmd.PrintErrln(Plain(fmt.Sprintf(`warning: messages wait until the policy of queue %q allows the topic; run "dms queue share %[1]s %s"`, q.Name, arn)))
 	}
 	return s.Show(object{"topic": arn, "endpoint": q.Name}, [][]string{{"subscribed " + q.Name + " to " + arn}})
 }

@@ -9,6 +9,7 @@ import (
 	"dms/facade/api"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 
 	"github.com/spf13/cobra"
 )
@@ -106,6 +107,32 @@ func (k shareable) request(s *session, partner string) (req api.Share, _ error) 
 		req.TopicARN = partner
 	}
 	return req, nil
+}
+
+// queueOrARN is session.queue for the commands that work on another project's queue. Of an ARN, only the name is known.
+func (s *session) queueOrARN(name string) (api.Queue, error) {
+	if !isARN(name) {
+		return s.queue(name)
+	}
+	if _, _, ok := policy.ParseARN(name); !ok {
+		return api.Queue{}, Usage(fmt.Sprintf("%q is not the ARN of a queue or topic, such as arn:aws:sqs:REGION:ACCOUNT:NAME", name))
+	}
+	q := api.Queue{ID: name, Name: name}
+	if strings.HasSuffix(name, sqsqueue.FIFO) {
+		q.Mode = string(domain.FIFO)
+	}
+	return q, nil
+}
+
+// groupOrARN is session.group for the commands that work on another project's queue.
+func (s *session) groupOrARN(queue, name string) (string, api.Group, error) {
+	if !isARN(queue) {
+		return s.group(queue, name)
+	}
+	q, err := s.queueOrARN(queue)
+	var g api.Group
+	g.ID, g.Name = name, name
+	return q.ID, g, err
 }
 
 func (k shareable) share(short string, examples ...string) *cobra.Command {

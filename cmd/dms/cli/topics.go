@@ -13,6 +13,7 @@ import (
 	"dms/facade/client"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 
 	"github.com/spf13/cobra"
 )
@@ -94,8 +95,18 @@ func newPublish() *cobra.Command {
 	var message messageFlags
 	var schedule scheduleFlags
 	var subject, key string
-	cmd := call("publish TOPIC BODY", "Publish a message and print its ID", onTopic(func(s *session, t api.Queue, args []string) error {
-		m, err := message.parse(s, args[0])
+	cmd := call("publish TOPIC BODY", "Publish a message and print its ID", func(s *session, args []string) error {
+		find := s.topic
+		if _, name, ok := policy.ParseARN(args[0]); ok && !strings.HasPrefix(name, domain.TopicPrefix) {
+			return Usage(`the ARN is that of a queue; use "dms message send"`)
+		} else if isARN(args[0]) {
+			find = s.queueOrARN
+		}
+		t, err := find(args[0])
+		if err != nil {
+			return err
+		}
+		m, err := message.parse(s, args[1])
 		switch {
 		case err != nil:
 			return err
@@ -121,14 +132,15 @@ func newPublish() *cobra.Command {
 			return fmt.Errorf("the response has %s", Counted(len(sent), "result"))
 		case sent[0].State != 0:
 			return errors.New(api.Value(sent[0].Error))
-		case t.Groups == 0:
+		case t.Groups == 0 && !isARN(t.ID):
 			s.cmd.PrintErrf("warning: topic %q has no subscriptions, so the message is not delivered\n", t.Name)
 		}
 		return s.Show(object{"id": sent[0].ID}, [][]string{{sent[0].ID}})
-	}), `dms topic publish events '{"order": 42}' -a region=eu --number total=200`)
+	}, `dms topic publish events '{"order": 42}' -a region=eu --number total=200`)
 	cmd.Long = `Publish a message and print its ID. "dms message show topic:TOPIC ID" then shows its
 outcome in each subscription. The BODY "-" is all of standard input. To publish many
-messages, use "dms message send topic:TOPIC".`
+messages, use "dms message send topic:TOPIC". TOPIC can be the ARN of a topic that
+another project shares.`
 	message.addTo(cmd)
 	schedule.addTo(cmd)
 	cmd.Flags().StringVar(&subject, "subject", "", "Subject of the SNS envelope")

@@ -25,12 +25,16 @@ func newSkip() *cobra.Command {
 }
 
 func newCancel() *cobra.Command {
-	cmd := call("cancel QUEUE ID", "Cancel a delayed message", onQueue(func(s *session, q api.Queue, args []string) error {
+	cmd := call("cancel QUEUE ID", "Cancel a delayed message", func(s *session, args []string) error {
+		q, err := s.queueOrARN(args[0])
+		if err != nil {
+			return err
+		}
 		if err := s.Call(s.cmd.Context(), http.MethodDelete, "/queues/"+q.ID+"/delayed/"+url.PathEscape(args[1]), nil, nil); err != nil {
 			return err
 		}
 		return s.Show(object{"id": args[1], "outcome": domain.OutcomeCancelled}, [][]string{{"cancelled message " + args[1]}})
-	}), "dms message cancel reminders 019a8c2e-5b1a-8000-9f2d-c1a2b3c4d5e6")
+	}, "dms message cancel reminders 019a8c2e-5b1a-8000-9f2d-c1a2b3c4d5e6")
 	cmd.Long = `Cancel a delayed message, so that it is never delivered. The command fails if the
 message is already due, and can be repeated for 24 hours.`
 	return cmd

@@ -21,7 +21,8 @@ def run_shipper(directory):
         sys.exit("syslog-ng is missing; on Debian, install syslog-ng-core and syslog-ng-mod-http")
     grant = {"queue_id": queue.split("/")[-1], "permissions": ["produce"]}
     key = dms.call("POST", "/access-keys", {"description": "log example", "basic_auth": True, "queues": [grant]})
-    settings = {"LOG_FILE": directory + "/app.log", "QUEUE_URL": dms.API + queue, "KEY_ID": key["id"], "KEY_SECRET": key["secret"]}
+    url = dms.API + "/queues/example-logs"
+    settings = {"LOG_FILE": directory + "/app.log", "QUEUE_URL": url, "KEY_ID": key["id"], "KEY_SECRET": key["secret"]}
     configuration = os.path.abspath(os.path.dirname(__file__) + "/syslog-ng.conf")
     shipper = subprocess.Popen(
         [program, "--foreground", "--no-caps", "--cfgfile", configuration, "--persist-file", directory + "/persist",
