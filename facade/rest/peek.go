@@ -91,7 +91,7 @@ func newDeadItem(d *domain.DeadLetter) *api.DeadLetter {
 func (a *Adapter) appendPeeked(c *middleware.Call, dst []byte, m domain.Peeked) []byte {
 	info := mustJSON(api.MessageInfo{
 		Sequence: m.Sequence, ID: string(m.ID), Sent: timestamp(m.Sent), Size: len(m.Payload), MessageTags: append([]string{}, m.MessageTags...),
-		State: string(m.State), Until: timestamp(m.Until), Due: timestamp(m.Due), Dead: newDeadItem(a.svc.MaskDeadLetter(c, m.Dead)),
+		State: string(m.State), Until: timestamp(m.Until), Failures: m.Failures, Due: timestamp(m.Due), Dead: newDeadItem(a.svc.MaskDeadLetter(c, m.Dead)),
 	})
 	return appendFields(append(dst, info[:len(info)-1]...), stripMessageTags(m.Payload))
 }

@@ -138,6 +138,21 @@ func (v *view) omitSettled(ctx context.Context) error {
 	return nil
 }
 
+// addSQSFailures adds the failed attempts to a view of the queue, if SQS clients receive from it.
+func (v *view) addSQSFailures(ctx context.Context) error {
+	r, err := v.s.Store.RecordOf(ctx, v.q)
+	if err != nil || r.SQSGroup() == nil || v.low > v.high {
+		return err
+	}
+	p, err := v.s.Coordinators.ProgressOf(ctx, v.q, domain.GroupRef{QueueRef: v.q.Ref, Group: r.SQSGroup().ID}, domain.Live)
+	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
+		m, ok := inQueue(f)
+		m.Failures = p.View(f.Seq).Failures
+		return m, ok
+	}
+	return err
+}
+
 // settledByAll also counts a message as settled if a group's truncated progress leaves that open.
 func (v *view) settledByAll(seq uint64) bool {
 	pending := func(p coordinator.Progress) bool { return !p.Settled(seq) && (p.Covers(seq) || seq > p.Read) }
@@ -180,6 +195,7 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.G
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
 		m, _ := inQueue(f)
 		m.State, m.Until = progress{p, g}.state(f.Seq, m.MessageTags)
+		m.Failures = p.View(f.Seq).Failures
 		if source == domain.InFlight {
 			return m, m.State == domain.Leased || m.State == domain.Delivered
 		}

@@ -37,6 +37,11 @@ func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted
 			return domain.Page{}, err
 		}
 	}
+	if p.Source == domain.InQueue {
+		if err := v.addSQSFailures(ctx); err != nil {
+			return domain.Page{}, err
+		}
+	}
 	parts, err := s.remainingParts(ctx, v, p)
 	if err != nil {
 		return domain.Page{}, err
@@ -155,6 +160,7 @@ func (s *Reader) redrivenBacklog(ctx context.Context, q *store.Queue, p domain.P
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
 		m := inRedriven(f)
 		m.State, m.Until = byGroup[g.ID].state(f.Seq, nil)
+		m.Failures = byGroup[g.ID].View(f.Seq).Failures
 		inSource := m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting)
 		return m, inSource && inPeekRange(p, m.Sequence, m.Sent)
 	}
@@ -185,6 +191,9 @@ func (s *Reader) redrivenOfQueue(ctx context.Context, queue view, p domain.Peek)
 			return m, false
 		}
 		listed[key] = true
+		if g := r.SQSGroup(); g != nil && g.ID == schema.RedrivenGroup(f.Subject) {
+			m.Failures = group.View(f.Seq).Failures
+		}
 		return m, inPeekRange(p, m.Sequence, m.Sent)
 	}
 	return v, nil

@@ -157,6 +157,7 @@ type Peeked struct {
 	MessageTags []string
 	State       State     // for the sources of a group
 	Until       time.Time // of a message in flight, when it is offered again, if that is known
+	Failures    int       // attempts that have failed or timed out, for the sources of a group and for an SQS queue
 	Due         time.Time // of a delayed message
 	Dead        *DeadLetter
 }

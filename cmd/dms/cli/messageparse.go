@@ -69,8 +69,8 @@ func parseExportedMessage(text string) (client.Message, error) {
 		Delay        *uint64   `json:"delay_time"`
 		Due          time.Time // of a listed delayed message
 
-		ID, Sequence, Sent, Size, State, Dead json.RawMessage // ignored
-		Until                                 json.RawMessage `json:"leased_until"`
+		ID, Sequence, Sent, Size, State, Dead, Failures json.RawMessage // ignored
+		Until                                           json.RawMessage `json:"leased_until"`
 	}
 	if err := decodeStrictly(text, &line); err != nil {
 		return client.Message{}, err

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,19 +47,25 @@ type listedMessage struct {
 	Sequence     uint64 `json:"sequence,omitempty"`
 	DeadSequence uint64 `json:"dead_letter_sequence,omitempty"`
 	messageFormat
+	Failures int `json:"failures,omitempty"`
 }
 
 // list returns the result and the table for messages of the source.
 func (o source) list(queue string, messages []api.Peeked) ([]listedMessage, [][]string) {
 	all, table := []listedMessage{}, [][]string{{"SEQUENCE", "SENT", "BODY"}}
-	if o.delayed {
+	hasFailures := slices.ContainsFunc(messages, func(m api.Peeked) bool { return m.Failures > 0 })
+	if hasFailures {
+		table[0] = slices.Insert(table[0], 2, "FAILED ATTEMPTS")
+	} else if o.delayed {
 		table[0] = []string{"ID", "SENT", "DUE", "BODY"}
 	} else if o.dead {
 		table[0] = append(table[0], "REASON")
 	}
 	for _, m := range messages {
-		listed, cells := listedMessage{Sequence: m.Sequence, messageFormat: format[messageFormat](m)}, row(m)
-		if o.delayed {
+		listed, cells := listedMessage{Sequence: m.Sequence, messageFormat: format[messageFormat](m), Failures: m.Failures}, row(m)
+		if hasFailures {
+			cells = slices.Insert(cells, 2, number(m.Failures))
+		} else if o.delayed {
 			listed.Sequence, cells = 0, []string{m.ID, cells[1], moment(m.Due), cells[2]}
 		} else if o.dead {
 			listed.Sequence, listed.DeadSequence = m.QueueSequence(queue), m.Sequence
@@ -206,7 +213,10 @@ func newList() *cobra.Command {
 	cmd.Long = `List messages, newest first, without consuming them. The table shows the first 100
 characters of each body; JSON and YAML output is complete. A dead letter has the
 sequence that it has or had in QUEUE, and a delayed message gets one when it is due.
-That is also the sequence in --filter, here and in a purge or redrive.`
+That is also the sequence in --filter, here and in a purge or redrive.
+
+For an SQS queue, or with --group, the table also shows the attempts that have
+failed or timed out, if a listed message has any.`
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of messages")
 	from.flags(cmd)
 	searchFlags(cmd, &p.Search)
