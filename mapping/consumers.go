@@ -42,6 +42,20 @@ func (b *Broker) recordAcknowledged(ctx context.Context, run []*ackEntry, whole 
 	}
 }
 
+// recordUses tracks the deletes and visibility changes of an SQS client, which keeps a message that it hides. It modifies run.
+func (b *Broker) recordUses(ctx context.Context, run []*ackEntry, uses []domain.HandleUse) {
+	ended := run[:0]
+	for _, e := range run {
+		if u := uses[e.index]; u.Delete || u.Hide == 0 {
+			ended = append(ended, e)
+		} else {
+			e.Deadline = time.Now().Add(u.Hide)
+			b.recordExtended([]*ackEntry{e})
+		}
+	}
+	b.recordAcknowledged(ctx, ended, false)
+}
+
 // recordReturned records in the consumer tracking that no message of a batch is in flight any more.
 func (b *Broker) recordReturned(batch string, size int) {
 	for offset := 0; offset < size; offset += domain.MaxBatch {

@@ -200,7 +200,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 					e.err = out.Rejected[i].Error()
 				}
 			}
-			b.recordAcknowledged(ctx, validEntries(run, nil), false)
+			b.recordUses(ctx, validEntries(run, nil), uses)
 		}
 		for i, e := range all {
 			rejected[i] = e.err

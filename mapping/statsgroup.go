@@ -155,6 +155,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.
 
 // addActivity adds the counts of delayed and retrying messages and blocked keys. out must already include redriven messages.
 func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *StreamStats, a coordinator.Activity, out *domain.GroupStats) (err error) {
+	out.LastFailure = timeOrZero(a.LastFailure) // also without a backlog, or a delivery that has timed out would count as a long job
 	if out.Available == 0 {
 		return nil
 	}
@@ -165,7 +166,7 @@ func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *S
 		}
 	}
 	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())
-	out.Retrying, out.LastFailure = int64(a.Retrying), timeOrZero(a.LastFailure)
+	out.Retrying, out.ExtendedAt = int64(a.Retrying), timeOrZero(a.ExtendedAt)
 	out.BlockedKeys, out.BlockedSince = int64(a.BlockedKeys), timeOrZero(a.BlockedSince)
 	out.HeldSince, out.UnattendedSince = timeOrZero(a.HeldSince), timeOrZero(a.UnattendedSince)
 	out.Failing = domain.FailingMessages{Count: int64(a.Failing.Count), Since: timeOrZero(a.Failing.Since), Sequence: a.Failing.Seq, Attempts: a.Failing.Failures}

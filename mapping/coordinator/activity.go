@@ -20,12 +20,14 @@ type Activity struct {
 	Throttled domain.Throttle `json:"h,omitempty"`
 	// FailingSince is 0 unless every attempt to deliver to the group's target fails. It is in Unix milliseconds.
 	FailingSince int64 `json:"fs,omitempty"`
+	// ExtendedAt is when a consumer last changed a visibility timeout, in Unix milliseconds, or 0 if this coordinator has seen none.
+	ExtendedAt int64 `json:"xa,omitempty"`
 }
 
 // activity ignores live messages before sequence first. The caller holds Coordinator.mu.
 func (g *servedGroup) activity(first uint64) (a Activity) {
 	now := time.Now().UnixMilli()
-	a.Throttled = g.throttle()
+	a.Throttled, a.ExtendedAt = g.throttle(), g.extendedAt
 	if g.forwarder != nil {
 		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
 	}

@@ -48,5 +48,7 @@ func (c *Coordinator) extend(request ExtendRequest, respond func(settleResults, 
 	}
 	c.writeBeforeRejecting(out)
 	c.whenJournaled(func(err error) { respond(out, err) })
-	g.setTimer(time.Now())
+	now := time.Now()
+	g.extendedAt = now.UnixMilli()
+	g.setTimer(now)
 }

@@ -26,6 +26,7 @@ type servedGroup struct {
 	memory      groupMemory
 	gate        gate
 	ackSpeed    ackSpeed
+	extendedAt  int64 // when a consumer last changed a visibility timeout, in Unix milliseconds; not journaled
 
 	route     atomic.Pointer[route] // nil without a filter, target or policy; also read without Coordinator.mu
 	forwarder *forwarder            // nil without a target

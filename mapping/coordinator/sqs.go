@@ -48,6 +48,9 @@ func (c *Coordinator) use(request UseRequest, respond func(settleResults, error)
 		if out.Rejected[i] = buf.use(u, now); repeated && out.Rejected[i] == accepted {
 			out.Repeated++
 		}
+		if u.Hide > 0 {
+			g.extendedAt = now.UnixMilli()
+		}
 	}
 	c.changed[buf.name] = buf.State
 	g.recordSettled(buf)

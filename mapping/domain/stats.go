@@ -56,6 +56,7 @@ type GroupStats struct {
 
 	HeldSince       time.Time // when the oldest delivery in flight began; zero without one
 	UnattendedSince time.Time // the same, among those whose consumer has not changed the visibility timeout
+	ExtendedAt      time.Time // when a consumer last changed a visibility timeout; zero if unknown
 	Failing         FailingMessages
 
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls

@@ -20,26 +20,39 @@ type jobTrack struct {
 	longest   time.Duration // 0 unless a job has lasted longer than the threshold
 	seenAt    time.Time     // when a job last took at least half as long
 	settledAt time.Time     // of the latest sample with a settlement
+	activeAt  time.Time     // when a consumer last polled, settled a message or changed a visibility timeout
 }
 
 func (j *jobTrack) resume(at time.Time, r Row) {
 	seconds, _ := r.Value(LongestJob)
-	*j = jobTrack{longest: time.Duration(seconds) * time.Second, seenAt: at, settledAt: at}
+	stuckFor, _ := r.Value(StuckFor)
+	*j = jobTrack{longest: time.Duration(seconds) * time.Second, seenAt: at, settledAt: at, activeAt: at.Add(-time.Duration(stuckFor) * time.Second)}
 }
 
-// advance learns from the oldest delivery of the previous sample, if that has ended and nothing has failed or timed out since.
-func (j *jobTrack) advance(at time.Time, before, now domain.GroupStats, settled bool, threshold time.Duration) {
+// advance records the consumers' activity since the previous sample. It learns from that sample's oldest delivery, if that has been acknowledged.
+func (j *jobTrack) advance(at time.Time, before, now domain.GroupStats, passed Counts, settled bool, threshold time.Duration) {
 	if at.Sub(j.seenAt) >= jobMemory {
 		j.longest, j.seenAt = j.longest/2, at
+	}
+	if settled || isPolled(now, passed) || j.activeAt.IsZero() {
+		j.activeAt = at
+	} else if now.ExtendedAt.After(j.activeAt) {
+		j.activeAt = now.ExtendedAt
 	}
 	if !settled {
 		return
 	}
 	j.settledAt = at
-	ended := !before.HeldSince.IsZero() && !now.HeldSince.Equal(before.HeldSince)
-	if took := at.Sub(before.HeldSince); ended && !now.LastFailure.After(before.LastFailure) && took >= max(threshold, j.longest/2) {
+	if took := at.Sub(before.HeldSince); oldestWasAcknowledged(before, now) && took >= max(threshold, j.longest/2) {
 		j.longest, j.seenAt = max(j.longest, took), at
 	}
+}
+
+// oldestWasAcknowledged reports whether the oldest delivery has ended between two samples, in which no message has failed or been removed.
+func oldestWasAcknowledged(before, now domain.GroupStats) bool {
+	ended := !before.HeldSince.IsZero() && !now.HeldSince.Equal(before.HeldSince)
+	removed := func(o domain.OutcomeTotals) int64 { return o.Skipped + o.Expired + o.DeadLettered }
+	return ended && !now.LastFailure.After(before.LastFailure) && removed(now.Outcomes) <= removed(before.Outcomes)
 }
 
 func (j *jobTrack) patience() time.Duration { return 2 * j.longest }
@@ -49,11 +62,20 @@ func (j *jobTrack) isWorking(at time.Time, g domain.GroupStats) bool {
 	return !g.HeldSince.IsZero() && at.Sub(g.HeldSince) < j.patience() && !g.LastFailure.After(j.settledAt)
 }
 
-// isHung reports whether a consumer has held a message for much longer than the group's jobs take. One that has changed the
-// message's visibility timeout is either alive, or has asked for a delay.
-func (j *jobTrack) isHung(at time.Time, g domain.GroupStats) bool {
-	if g.UnattendedSince.IsZero() || g.HasTarget || g.DeadQueue || g.Paused {
-		return false
+// hungSince returns since when a consumer has held a message for much longer than the group's jobs take, or zero.
+//
+// SQS clients also change a visibility timeout to delay a retry, and then go on polling. Such a message therefore counts only while
+// all consumers of the group are silent.
+func (j *jobTrack) hungSince(at time.Time, g domain.GroupStats) time.Time {
+	if g.HeldSince.IsZero() || g.HasTarget || g.DeadQueue || g.Paused {
+		return time.Time{}
 	}
-	return at.Sub(g.UnattendedSince) >= max(minPatience, j.patience())
+	limit := max(minPatience, j.patience())
+	switch {
+	case !g.UnattendedSince.IsZero() && at.Sub(g.UnattendedSince) >= limit:
+		return g.UnattendedSince
+	case at.Sub(g.HeldSince) >= limit && at.Sub(j.activeAt) >= limit:
+		return j.activeAt
+	}
+	return time.Time{}
 }

@@ -46,12 +46,39 @@ func TestAHungConsumerIsStuckWithinMinutes(t *testing.T) {
 	}
 }
 
-func TestAConsumerThatExtendsItsMessageIsNotHung(t *testing.T) {
+func TestAnExtendedMessageIsHungOnlyWhileTheGroupIsSilent(t *testing.T) {
+	for name, c := range map[string]struct {
+		extends bool
+		passed  Counts
+		want    condition
+	}{
+		"further extensions": {extends: true, want: healthy},
+		"further polls":      {passed: Counts{Polls: 1}, want: healthy},
+		"silence":            {want: notAcknowledging},
+	} {
+		w := newWorld(t)
+		*w.group() = domain.GroupStats{ID: "g", Available: 1, Outstanding: 1, HeldSince: w.at, ExtendedAt: w.at}
+		w.step(0, Counts{}, Counts{})
+		_, row := w.step(minPatience-sampleEvery, Counts{}, Counts{})
+		w.want(name+", at first", row, StateCode, int64(healthy))
+		if c.extends {
+			w.group().ExtendedAt = w.at
+		}
+		_, row = w.step(sampleEvery, Counts{}, c.passed)
+		w.want(name, row, StateCode, int64(c.want))
+
+		w.tracker = NewTracker(project) // another node takes over
+		w.tracker.Resume(Frame{At: w.at, Rows: []Row{row}})
+		_, row = w.step(sampleEvery, Counts{}, c.passed)
+		w.want(name+", after a change of leader", row, StateCode, int64(c.want))
+	}
+}
+
+func TestASkippedMessageIsNoJob(t *testing.T) {
 	w := newWorld(t)
-	*w.group() = domain.GroupStats{ID: "g", Available: 1, Outstanding: 1, HeldSince: w.at}
-	w.step(0, Counts{}, Counts{})
-	_, row := w.step(time.Hour, Counts{}, Counts{})
-	w.want("the state", row, StateCode, int64(healthy))
+	w.hold(domain.GroupStats{Available: 1}, time.Hour, Counts{})
+	w.group().Outcomes.Skipped++
+	w.want("the longest job", w.acknowledge(), LongestJob, 0)
 }
 
 func TestAGroupThatHasShownLongJobsStaysHealthy(t *testing.T) {

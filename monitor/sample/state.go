@@ -98,9 +98,14 @@ func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold tim
 	return deliverable || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
 }
 
+// isPolled reports whether a consumer has asked for messages since the previous sample.
+func isPolled(g domain.GroupStats, passed Counts) bool {
+	return passed.Polls > 0 || passed.Delivered > 0 || g.Waiting > 0
+}
+
 func (k *track) updateState(at time.Time, g domain.GroupStats, passed Counts, threshold time.Duration, v []int64) {
 	s := &k.state
-	if passed.Polls > 0 || passed.Delivered > 0 || g.Waiting > 0 {
+	if isPolled(g, passed) {
 		s.polled = at
 	}
 	if g.DeadWaiting == 0 {

@@ -149,12 +149,12 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}
-	k.jobs.advance(at, k.before, g, k.settled > before, t.threshold)
+	k.jobs.advance(at, k.before, g, passed, k.settled > before, t.threshold)
 	if k.settles.IsZero() || k.settled > before || !k.expectsProgress(at, g, t.threshold) {
 		k.settles = at
 	}
-	if k.jobs.isHung(at, g) && g.UnattendedSince.Before(k.settles) {
-		k.settles = g.UnattendedSince
+	if since := k.jobs.hungSince(at, g); !since.IsZero() && since.Before(k.settles) {
+		k.settles = since
 	}
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
 	k.outcomes.advance(at, g.Outcomes)
