@@ -185,6 +185,9 @@ type GroupStats struct {
 
 	HasDeliverySettings bool             `json:"has_delivery_settings"` // it has a target or a delivery policy
 	FailingMessages     *FailingMessages `json:"failing_messages,omitempty"`
+	// A group that does not acknowledge has the time of its oldest delivery in flight and, if that is known, its consumer.
+	HeldSince time.Time `json:"held_since,omitzero"`
+	Holder    *Consumer `json:"holder,omitempty"`
 	GroupFlow
 }
 

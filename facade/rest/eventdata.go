@@ -44,16 +44,22 @@ func encodeUpdate(u live.Update, redacted bool) []byte {
 	return mustJSON(api.UpdateEvent{Full: u.Full, Changed: changed, Removed: convert(u.Removed, func(item live.Item) string { return item.ID })})
 }
 
+// readerCache has the results that a project's reader renews only once in a sampling interval.
+type readerCache struct {
+	sample  latestSample
+	holders holderCache
+}
+
 // projectReader returns a function that reads the state of a project, once for all its event streams.
 func (a *Adapter) projectReader(subject string) func(context.Context) live.Seen {
 	turn := 0 // calls until alarms and jobs are read again
-	var latest latestSample
+	var cache readerCache
 	var failed panics.Backoff
 	return func(ctx context.Context) live.Seen {
 		var l *projectState
-		read := func() error { l = a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest); return nil }
+		read := func() error { l = a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &cache); return nil }
 		if err := failed.Do(a.Log, "live events", "", read, "project", subject); err != nil {
-			l, latest = &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}}, latestSample{}
+			l, cache = &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}}, readerCache{}
 			l.recordTopics(err, topicQueues, topicGroups, topicAlarms, topicJobs)
 		}
 		if turn--; turn < 0 {
@@ -65,7 +71,7 @@ func (a *Adapter) projectReader(subject string) func(context.Context) live.Seen 
 }
 
 // readProject reads the statistics of queues and groups and, if stored is true, alarms and jobs.
-func (a *Adapter) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
+func (a *Adapter) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, cache *readerCache) *projectState {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, incomplete: make(map[domain.QueueID]bool)}
@@ -74,7 +80,9 @@ func (a *Adapter) readProject(ctx context.Context, project tenancy.ProjectID, st
 	}
 	queues, figuresErr := a.Stats.Stats(ctx, project)
 	if l.recordTopics(figuresErr, topicQueues, topicGroups) {
-		l.queues(a.Now(), queues, a.recentRows(ctx, project, latest))
+		groups := l.queues(a.Now(), queues, a.recentRows(ctx, project, &cache.sample))
+		a.addHolders(ctx, project, groups, &cache.holders)
+		l.groups(groups)
 		l.seen.Partial = map[string]bool{topicQueues: l.unknown, topicGroups: len(l.incomplete) > 0}
 	}
 	errs := []error{figuresErr}
@@ -84,8 +92,7 @@ func (a *Adapter) readProject(ctx context.Context, project tenancy.ProjectID, st
 		if l.recordTopics(err, topicAlarms) {
 			for i, rule := range rules {
 				l.add(topicAlarms, string(rule.ID), "", a.newAlarmItem(rule, states[i]))
-				added := l.seen.Topics[topicAlarms]
-				added[len(added)-1].Less = mustJSON(a.newAlarmItem(redactWebhooks(rule), states[i]))
+				l.redactLast(topicAlarms, a.newAlarmItem(redactWebhooks(rule), states[i]))
 			}
 		}
 		jobs, err := a.Broker.Jobs(ctx, domain.QueueRef{Project: project})
@@ -127,7 +134,23 @@ func (l *projectState) add(topic, id, owner string, v any) {
 	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
 }
 
-func (l *projectState) queues(now time.Time, queues []domain.QueueStats, rows map[domain.GroupID]sample.Row) {
+// redactLast sets the form of a topic's latest item for callers who do not manage the project.
+func (l *projectState) redactLast(topic string, v any) {
+	added := l.seen.Topics[topic]
+	added[len(added)-1].Less = mustJSON(v)
+}
+
+func (l *projectState) groups(groups []api.GroupStats) {
+	for _, g := range groups {
+		l.add(topicGroups, string(g.ID), string(g.Queue), g)
+		if g.Holder != nil {
+			l.redactLast(topicGroups, withoutAddress(g))
+		}
+	}
+}
+
+// queues adds the queues, and returns their groups.
+func (l *projectState) queues(now time.Time, queues []domain.QueueStats, rows map[domain.GroupID]sample.Row) (groups []api.GroupStats) {
 	for _, q := range queues {
 		id := q.Ref.Queue
 		if q.Unknown || !q.Complete {
@@ -141,7 +164,8 @@ func (l *projectState) queues(now time.Time, queues []domain.QueueStats, rows ma
 			l.add(topicQueues, string(id), string(id), newQueueEvent(q))
 		}
 		for _, g := range q.Groups {
-			l.add(topicGroups, string(g.ID), string(id), newGroupEvent(now, q, g, rows[g.ID]))
+			groups = append(groups, newGroupEvent(now, q, g, rows[g.ID]))
 		}
 	}
+	return groups
 }

@@ -8,7 +8,6 @@ import (
 	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
-	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
 
@@ -105,16 +104,9 @@ func (a *Adapter) listConsumers(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	addresses := c.May(tenancy.Manage, c.Queue.Queue) || c.Caller().Operates()
-	list := api.Consumers{Consumers: make([]api.Consumer, len(found.Consumers)), Since: timestamp(found.Since), Complete: found.Complete}
-	for i, f := range found.Consumers {
-		list.Consumers[i] = api.Consumer{
-			Actor: f.Actor, Waiting: f.Waiting, LastPoll: timestamp(f.Polled), LastAck: timestamp(f.Acked),
-			InFlight: f.InFlight, LeasedSince: timestamp(f.Since), LeasedUntil: timestamp(f.Until),
-		}
-		if addresses {
-			list.Consumers[i].Address, list.Consumers[i].UserAgent = f.Address, f.UserAgent
-		}
+	list := api.Consumers{Consumers: convert(found.Consumers, newConsumerItem), Since: timestamp(found.Since), Complete: found.Complete}
+	if !seesAddresses(c, c.Queue.Queue) {
+		list.Consumers = convert(list.Consumers, redactConsumer)
 	}
 	return c.JSON(http.StatusOK, list)
 }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -69,6 +70,9 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 	if f := g.Failing; f.Count > 0 {
 		e.FailingMessages = &api.FailingMessages{Count: f.Count, Sequence: f.Sequence, Attempts: f.Attempts}
 	}
+	if e.HealthReason == "not_acknowledging" {
+		e.HeldSince = timestamp(cmp.Or(g.UnattendedSince, g.HeldSince))
+	}
 	if n, ok := latest.Value(sample.ConsumedMessages); ok {
 		e.Consumed = &n
 	}
@@ -97,6 +101,12 @@ func (a *Adapter) showHealth(c *middleware.Call) error {
 		}
 		for _, g := range q.Groups {
 			report.Groups = append(report.Groups, newGroupEvent(a.Now(), q, g, rows[g.ID]))
+		}
+	}
+	a.addHolders(c.Context(), c.Project.ID, report.Groups, &holderCache{})
+	for i, g := range report.Groups {
+		if g.Holder != nil && !seesAddresses(c, g.Queue) {
+			report.Groups[i] = withoutAddress(g)
 		}
 	}
 	return c.JSON(http.StatusOK, report)

@@ -35,18 +35,38 @@ type groupHealth struct {
 	SharedTopic    bool       `json:"shared_topic,omitempty"`
 	MissingQueue   string     `json:"missing_queue,omitempty"`
 
-	Failing *api.FailingMessages `json:"failing_messages,omitempty"`
+	Failing   *api.FailingMessages `json:"failing_messages,omitempty"`
+	HeldSince time.Time            `json:"held_since,omitzero"`
+	Holder    *api.Consumer        `json:"holder,omitempty"`
 }
 
-// advice says which message or consumer holds a group up, or returns "".
-func (h groupHealth) advice(queue, group string) string {
-	switch f := api.Value(h.Failing); {
-	case f.Sequence != 0:
-		return fmt.Sprintf("message %d has failed %d times; to remove it: dms message skip %s %s %[1]d", f.Sequence, f.Attempts, queue, group)
-	case h.HealthReason == "not_acknowledging" && api.Value(h.InFlight) > 0:
-		return fmt.Sprintf("to see who holds its messages: dms group consumers %s %s", queue, group)
+// advice says which consumer or message holds a group up, and what helps.
+func (h groupHealth) advice(queue, group string) (lines []string) {
+	if c := h.Holder; c != nil {
+		lines = append(lines, fmt.Sprintf("%s has held %s since %s; if it hangs, restart it; the visibility timeout ends at %s",
+			consumerName(*c), Counted(c.InFlight, "message"), moment(c.LeasedSince), moment(c.LeasedUntil)))
+	} else if !h.HeldSince.IsZero() {
+		lines = append(lines, "a consumer has held a message since "+moment(h.HeldSince))
 	}
-	return ""
+	if h.HealthReason == "not_acknowledging" && api.Value(h.InFlight) > 0 {
+		lines = append(lines, fmt.Sprintf("to see all consumers and what they hold: dms group consumers %s %s", queue, group))
+	}
+	if f := api.Value(h.Failing); f.Sequence != 0 {
+		lines = append(lines, fmt.Sprintf("message %d has failed %d times; to remove it: dms message skip %s %s %[1]d", f.Sequence, f.Attempts, queue, group))
+	}
+	return lines
+}
+
+// consumerName has the address and the program only if the caller may see them.
+func consumerName(c api.Consumer) string {
+	name := "consumer " + cmp.Or(c.Actor.Subject, c.Actor.KeyID)
+	if c.Address != "" {
+		name += " at " + c.Address
+	}
+	if c.UserAgent != "" {
+		name += " (" + c.UserAgent + ")"
+	}
+	return name
 }
 
 var (

@@ -15,9 +15,6 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// storageWarning is the percentage of the storage quota from which "dms status" warns.
-const storageWarning = 80
-
 // statusLine is a group that needs attention or has a backlog; or a queue with messages and no group.
 type statusLine struct {
 	Queue   string `json:"queue"`
@@ -40,7 +37,7 @@ func compareStatus(a, b statusLine) int {
 
 func newStatus() *cobra.Command {
 	var allProjects bool
-	cmd := call("status", "Show the groups that need attention or have a backlog, worst first", func(s *session, _ []string) error {
+	cmd := call("status", "Show what needs attention, and the groups with a backlog, worst first", func(s *session, _ []string) error {
 		if allProjects {
 			return s.showServiceStatus()
 		}
@@ -51,11 +48,17 @@ func newStatus() *cobra.Command {
 		slices.SortFunc(all, compareStatus)
 		table := [][]string{slices.Concat([]string{"QUEUE", "GROUP"}, healthHeader, backlogHeader, []string{"DELIVERY"})}
 		var notes []string
+		unhealthy := 0
 		for _, l := range all {
 			h := l.health()
 			table = append(table, slices.Concat([]string{l.Queue, l.label}, h.healthCells(), h.backlogCells(l.Waiting, l.Dead), []string{l.delivery}))
-			if advice := h.advice(l.Queue, l.Group); advice != "" && !h.SharedTopic {
-				notes = append(notes, l.Queue+" "+l.label+": "+advice)
+			if h.NeedsAttention {
+				unhealthy++
+			}
+			if !h.SharedTopic {
+				for _, advice := range h.advice(l.Queue, l.Group) {
+					notes = append(notes, l.Queue+" "+l.label+": "+advice)
+				}
 			}
 			if h.NeedsAttention && l.target != nil && (api.Value(l.target.Status).Failing || h.state() == "failing") && lastFailure(l.target) != "" {
 				notes = append(notes, l.Queue+" "+l.label+": "+lastFailure(l.target))
@@ -65,10 +68,13 @@ func newStatus() *cobra.Command {
 		if len(all) == 0 {
 			table = [][]string{{"no backlog and no dead letters"}}
 		}
-		// A key that is restricted to some queues cannot read the quota.
-		if q, err := s.storageQuota(s.cmd.Context()); err == nil && percentUsed(q) >= storageWarning {
-			s.cmd.PrintErrf("warning: the project stores %s; sends fail when the quota is used up\n", storageText(q))
+		issues := s.projectIssues()
+		if s.format != "table" { // the result is a list of groups
+			for _, issue := range issues {
+				s.cmd.PrintErrln("warning:", Plain(issue))
+			}
 		}
+		notes = append(notes, issueNotes(unhealthy, issues)...)
 		return s.showWithNotes(all, table, notes)
 	}, "dms status", "dms status --all-projects")
 	cmd.Flags().BoolVar(&allProjects, "all-projects", false, "show what needs attention in all projects, and the busiest ones (operator role)")
