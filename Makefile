@@ -105,7 +105,7 @@ test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p $$((($(P) + 1) / 2)) ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
-check: lint-go ci-selftest lint-js lint-java lint-python console-test ## Run the linters and the console's unit tests
+check: lint-go ci-selftest lint-js lint-java lint-python lint-rust console-test ## Run the linters and the console's unit tests
 
 .PHONY: test-race
 test-race: tools ## Run the race detector on the concurrent packages (needs gcc)
@@ -227,6 +227,12 @@ lint-js: console
 lint-java lint-python:
 	@.ci/packages --check lint
 	@.ci/$@
+
+.PHONY: lint-rust
+lint-rust:
+	@.ci/packages --check lint
+	@.ci/cargo fmt --check
+	@.ci/cargo clippy --quiet -- --deny warnings
 
 # Two parts of "make test": the model sample, and the check that the fault tests' source patches still apply.
 .PHONY: sample overlays
