@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { AccessKey, Alarm, Queue, QueueList, QuotaList } from '../src/api/types';
 import { sqs } from './aws.mjs';
+import { barriers } from './axe.mjs';
 import { screen, usable, type Screen } from './screen';
 import { brokenWebhook, create, healthOf, limit, send, take } from './situations';
 import { until, world, type Visitor, type World } from './world.mjs';
@@ -33,12 +34,13 @@ test('the overview and the bell list a muted alarm, a failed notification and an
   const rule = { metric: 'queued_messages', comparison: '>', threshold: 0, queue_id: queue };
   const muted = await create(w, '/alarms', { ...rule, name: 'silenced', severity: 'critical' });
   await w.api(`/alarms/${muted}/mute`, { seconds: 3600 });
-  const unheard = await create(w, '/alarms', { ...rule, name: 'unheard', webhooks: [{ url: await brokenWebhook(502), secret: 'sixteen characters' }] });
+  await create(w, '/alarms', { ...rule, name: 'unheard', webhooks: [{ url: await brokenWebhook(502), secret: 'sixteen characters' }] });
   await go('/');
   await s.shows('No issues');
   await s.role('button', 'No alarm is firing').waitFor();
 
   const key = await w.api<AccessKey>('/access-keys', { description: 'shipper', roles: ['producer'], expires_at: new Date(Date.now() + 3000).toISOString() });
+  onTestFinished(() => remove(`/access-keys/${key.id}`).then(() => undefined));
   await send(w, queue, 1);
   const texts = [/^Alarm silenced \(critical\) is firing on orders, and is muted until \d/i, /^A notification of alarm unheard failed: .*502/, new RegExp(`^Access key ${key.id} \\(shipper\\) expired on \\d`)];
   for (const text of texts) await s.shows(text, issues());
@@ -49,19 +51,21 @@ test('the overview and the bell list a muted alarm, a failed notification and an
   await go('/queues');
   await s.click('2 alarms are firing, 2 other issues');
   for (const text of [...texts, /^Alarm unheard \(major\) is firing on orders$/i]) await s.role('menuitem', text).waitFor();
-  await usable(s.page, 'bell');
   await s.role('menuitem', /^Access key/).click();
   await s.role('row', new RegExp(`^${key.id}.*Expired`)).waitFor();
+
+  await s.page.setViewportSize({ width: 390, height: 900 });
+  await go('/queues');
+  await s.click(/^2 alarms are firing/);
+  await expect.poll(() => barriers(s.page)).toEqual([]);
+  expect((await s.page.getByRole('menu').boundingBox())!.x).toBeGreaterThanOrEqual(0);
+  await s.page.setViewportSize({ width: 1440, height: 900 });
 
   const viewer = await w.open({ user: 'viewer' });
   onTestFinished(viewer.close);
   await viewer.go('/');
   await screen(viewer.page).role('heading', 'Needs attention (3)').waitFor(); // only managers see keys
   expect(viewer.complaints).toEqual([]);
-
-  for (const path of [`/alarms/${muted}`, `/alarms/${unheard}`, `/access-keys/${key.id}`]) await remove(path);
-  await go('/');
-  await s.shows('No issues');
 });
 
 test('every full quota is listed and counted, also that of alarms and a quota of 0', async () => {
@@ -92,8 +96,16 @@ test('a message that keeps failing is named with its attempts, and is skipped', 
   const queue = await create(w, '/sqs-queues', { name: 'mail' });
   const QueueUrl = (await w.api<Queue>(`/queues/${queue}?include_sqs=true`)).sqs_url;
   await sqs(w.env, 'SendMessage', { QueueUrl, MessageBody: 'poison' });
-  const receive = (VisibilityTimeout: number) => sqs(w.env, 'ReceiveMessage', { QueueUrl, VisibilityTimeout, WaitTimeSeconds: 2 });
-  await until('the verdict', async () => (await receive(1), (await healthOf(w, queue))[0]?.health_reason === 'failing_message'), 180_000);
+  // The other messages succeed, or the group would be stuck instead.
+  const work = async () => {
+    await sqs(w.env, 'SendMessage', { QueueUrl, MessageBody: 'good' });
+    const { Messages = [] } = await sqs<{ Messages?: { Body: string; ReceiptHandle: string }[] }>(w.env, 'ReceiveMessage', { QueueUrl, VisibilityTimeout: 1, MaxNumberOfMessages: 10 });
+    for (const { Body, ReceiptHandle } of Messages) if (Body === 'good') await sqs(w.env, 'DeleteMessage', { QueueUrl, ReceiptHandle });
+  };
+  let working = true;
+  const worker = until('the end of the test', async () => !working || work(), 300_000);
+  const stop = () => ((working = false), worker);
+  onTestFinished(() => stop().catch(() => undefined));
   await go('/');
   await s.role('row', /mail \/ sqs Message 1 has failed \d+ times/).waitFor();
   await s.role('link', 'View failing message: mail sqs').click();
@@ -102,19 +114,20 @@ test('a message that keeps failing is named with its attempts, and is skipped', 
 
   await s.click('View backlog');
   await s.role('columnheader', 'Failed attempts').waitFor();
-  await s.role('row', new RegExp(`poison .* ${(await healthOf(w, queue))[0]!.failing_messages!.attempts}$`)).waitFor();
+  await s.role('row', /poison .* ([5-9]|\d\d+)$/).waitFor();
   await s.page.goBack();
   await s.click('Skip…');
   await s.confirm('Skip');
   await s.role('heading', /^Failing messages/).waitFor({ state: 'detached' });
-  await expect.poll(() => healthOf(w, queue), { timeout: 60_000 }).toMatchObject([{ available_messages: 0, needs_attention: false }]);
+  await stop();
+  await expect.poll(() => healthOf(w, queue), { timeout: 60_000 }).toMatchObject([{ needs_attention: false }]);
 });
 
 test('a stuck group names the consumer that holds its messages', async () => {
   const { queue, group } = await w.queueWithGroup('reports');
   await send(w, queue, 5);
   await take(w, queue, group, 2);
-  await until('the verdict', async () => (await healthOf(w, queue))[0]?.holder !== undefined, 180_000);
+  await until('the verdict', async () => (await healthOf(w, queue))[0]?.holder !== undefined);
   for (const path of [`/queues/${queue}/groups/${group}`, `/queues/${queue}`, '/']) {
     await go(path);
     await s.shows(/ \(127\.0\.0\.1\) has held 2 messages since \d.* The last visibility timeout ends on \d/);

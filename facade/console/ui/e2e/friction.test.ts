@@ -140,20 +140,34 @@ test.each([
   await shows(/^Messages\s*\(1\)$/);
 });
 
-test('the settings of a shared queue fit a phone', async () => {
-  const { source } = await withDeadLetter(w, 'orders-of-the-european-web-shop');
-  const other = await w.api<Queue>('/sqs-queues', { name: 'inbox' }, undefined, w.env.DMS_PROJECT2_ID, w.env.DMS_TOKEN2);
-  const account = (await w.api<Queue>(`/queues/${other.id}?include_sqs=true`, undefined, 'GET', w.env.DMS_PROJECT2_ID, w.env.DMS_TOKEN2)).sqs_arn!.split(':')[4]!;
+test('the settings of a shared queue fit a phone, with long names and in both languages', async () => {
+  const other = <T>(path: string, body?: unknown) => w.api<T>(path, body, undefined, w.env.DMS_PROJECT2_ID, w.env.DMS_TOKEN2);
+  const name = 'orders_of_the_european_web_shop_with_returns_and_refunds';
+  const { source } = await withDeadLetter(w, name);
+  const topic = await other<Queue>('/topics', { name: `${name}_events` });
+  const arn = (await other<Queue>(`/topics/${topic.id}`)).sqs_arn!;
+  const [account, own] = [arn, (await describe(source)).sqs_arn!].map((text) => text.split(':')[4]!);
+  await other(`/queues/${topic.id}/share`, { account: own, uses: ['subscribe'] });
+  await w.api(`/queues/${source}/shared-topics/${encodeURIComponent(arn)}`, {}, 'PUT');
+  const Statement = [{ Sid: 'AllowTheFulfilmentTeamOfTheEuropeanWebShopToSendOrders', Effect: 'Allow', Principal: { AWS: '999999999999' }, Action: 'sqs:SendMessage', Resource: (await describe(source)).sqs_arn }];
+  await w.api(`/queues/${source}/sqs-attributes`, { attributes: { Policy: JSON.stringify({ Statement }) } }, 'PATCH');
+
   await go(`/queues/${source}?tab=settings`);
   await s.click('Share…');
-  await s.fill('Account', account);
-  await s.role('checkbox', 'Receive and delete messages').check();
+  await s.fill('Account', account!);
+  await s.dialog.getByText('Receive and delete messages').click();
   await s.confirm('Share');
-  await s.shows('In effect');
-  await usable(s.page, 'shared-settings');
-  await s.choose(/^Action/, 'SetQueueAttributes');
-  await s.fill('Caller’s account', account);
-  await s.click('Test policy');
-  await s.shows('No statement grants this.');
-  await usable(s.page, 'shared-settings-tested');
+  await s.shows(/sqs:ReceiveMessage.*sqs:SendMessage|sqs:SendMessage.*sqs:ReceiveMessage/, s.role('table', 'Shared with'));
+  for (const locale of ['en', 'fr']) {
+    const phone = await w.open({ locale, width: 390 });
+    onTestFinished(phone.close);
+    const { page, shows, click } = screen(phone.page);
+    await phone.go(`/queues/${source}?tab=settings`);
+    await shows(arn, page.locator('.records'));
+    await shows(`${account}:${name}_events`, page.locator('.problem'));
+    await page.getByPlaceholder(/^(You|Vous)$/).fill('999999999999');
+    await click(/^(Test policy|Tester la stratégie)$/);
+    await shows(/^(No statement|Aucune déclaration|Statement|La déclaration) /);
+    await usable(page, `shared-settings-${locale}`);
+  }
 });

@@ -79,7 +79,7 @@ test('held messages can be acknowledged, a redrive loses nothing, and the cluste
   await redrive.shows(/^Servers up2 \/ 3$/);
   for (const name of [/^n1 Unreachable /, /^n2 Ready /, /^n3 Ready /]) await redrive.role('row', name).waitFor();
   await redrive.role('row', new RegExp(`^${reported.leader} Ready .*[Ll]eader`)).waitFor();
-  await redrive.role('button', 'Remove n1').waitFor();
+  await redrive.role('button', 'Remove… n1').waitFor();
   await usable(redrive.page, 'cluster-node-down');
 
   // The operator's report goes on with two nodes, under the notice about the cluster.
