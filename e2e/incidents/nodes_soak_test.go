@@ -28,7 +28,7 @@ type nodeIncident struct {
 // The incidents affect the whole cluster, so they run one after another. Those without a repair last until the end.
 func TestIncidentsOfNodesWithPrometheus(t *testing.T) {
 	s := startSite(t, func(o *config.Config) {
-		o.Monitoring.SeriesLimit, o.Tenants.Limits.GroupsPerQueue, o.Queues.MaxActive, o.Disk.Limit = 100, 100, 60, 256<<20
+		o.Monitoring.SeriesLimit, o.Tenants.Limits.GroupsPerQueue, o.Queues.MaxActive, o.Disk.Limit = 100, 100, 60, 320<<20
 	})
 	s.startPrometheus(t)
 	traffic := &queue{project: s.tenant(t), t: t, name: "traffic"}
@@ -163,7 +163,7 @@ func fillTheStore(t *testing.T, s *site) {
 }
 
 func fillQuota(t *testing.T, s *site, p project) {
-	const quota, messageBytes = 120 << 20, 400 << 10
+	const quota, messageBytes = 152 << 20, 400 << 10
 	q := &queue{project: p, t: t, name: "large"}
 	q.create()
 	change := api.ProjectChange{Limits: api.LimitsChange{StoredBytes: new(int64(quota))}}
