@@ -30,12 +30,15 @@ async function editAlarm(name: string) {
 test('an outdated plan is refreshed, and the result of its prune names the removals', async () => {
   const file = (queues: unknown[]) => ({ owner: 'shop', queues });
   await w.api('/definitions', file([{ name: 'kept', tags: { team: 'web' } }, 'old']));
+  await w.api('/definitions', { owner: 'billing', queues: ['invoices', 'refunds'] });
   await go('/queues');
   await s.click('More');
   await s.role('menuitem', 'Import definitions…').click();
   await s.dialog.locator('input[type=file]').setInputFiles({ name: 'd.json', mimeType: 'application/json', buffer: Buffer.from(JSON.stringify(file(['kept']))) });
   await s.role('checkbox', 'Prune: delete 1 object and reset 1 field').click();
   await s.role('checkbox', /^Prune/).and(s.page.locator(':checked')).waitFor();
+  await s.shows('2 objects of other owners are kept: billing', s.dialog);
+  expect(await s.dialog.getByText('invoices').count()).toBe(0);
   await w.api('/definitions', file(['later']));
   await s.click('Import', s.dialog);
   await s.shows('has changed since the plan', s.dialog);
@@ -47,7 +50,7 @@ test('an outdated plan is refreshed, and the result of its prune names the remov
   await s.confirm('Import');
   await s.shows(/^2 objects deleted: (later, old|old, later)$/);
   await s.shows(/^1 field reset: kept \(.*\)$/);
-  expect(await names()).toEqual(['kept']);
+  expect((await names()).toSorted()).toEqual(['invoices', 'kept', 'refunds']);
 });
 
 test("an alarm's resolve threshold is shown, marked where it conflicts, and can be removed", async () => {
@@ -120,7 +123,7 @@ test.each([
   const visitor = await w.open({ locale, storage, width: 1440 });
   onTestFinished(visitor.close);
   const { page, choose, shows } = screen(visitor.page);
-  const [by, time, number, unreadable] = locale === 'en' ? [/^Search by/, 'Start time', 'Start number', 'Enter a time such as'] : [/^Chercher par/, 'Heure de début', /^Numéro/, 'Saisissez une date telle que'];
+  const [by, time, number, unreadable] = locale === 'en' ? [/^Search by/, 'Start time', 'Start number', 'Enter a time, for example'] : [/^Chercher par/, 'Heure de début', /^Numéro/, 'Saisissez une date, par exemple'];
   const queue = await create(w, '/queues', { name: `timed-${locale}-${Object.values(storage)[0]}` });
   for (const count of [1000, 2]) await send(w, queue, count);
   await visitor.go(`/queues/${queue}?tab=messages`);

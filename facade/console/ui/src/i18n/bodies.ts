@@ -52,7 +52,7 @@ export const messages = {
   'peek.attribute': ['Attribute (name=value)', 'Attribut (nom=valeur)'],
   'peek.from': ['Start time', 'Heure de début'],
   'peek.fromnumber': ['Start number', 'Numéro de départ'],
-  'peek.badtime': ['Enter a time such as {example}.', 'Saisissez une date telle que {example}.'],
+  'peek.badtime': ['Enter a time, for example {example}.', 'Saisissez une date, par exemple {example}.'],
   'peek.badnumber': ['Enter the number of a message.', 'Saisissez le numéro d’un message.'],
   'peek.by': ['Search by', 'Chercher par'],
   'peek.look': ['Search', 'Rechercher'],

@@ -35,6 +35,7 @@ export const definitions = {
   'definitions.keep': ['Keep', 'Conserver'],
   'definitions.loses': ['{count, plural, one {Can lose # message} other {Can lose # messages}}', '{count, plural, one {Peut perdre # message} other {Peut perdre # messages}}'],
   'definitions.moreKept': ['{count} more to keep', 'Encore {count} à conserver'],
+  'definitions.foreign': ['{count, plural, one {# object of another owner is} other {# objects of other owners are}} kept: {list}', '{count, plural, one {# objet d’un autre propriétaire est conservé} other {# objets d’autres propriétaires sont conservés}} : {list}'],
   'definitions.prune': [
     'Prune: delete {objects, plural, one {# object} other {# objects}} and reset {fields, plural, one {# field} other {# fields}}',
     'Élaguer : supprimer {objects, plural, one {# objet} other {# objets}} et réinitialiser {fields, plural, one {# champ} other {# champs}}',

@@ -65,16 +65,22 @@ const extraIndicators = { delete: 'error', reset: 'warning', keep: 'stopped' } a
 /** maxKept limits the rows for what pruning keeps, which can be most of a shared project. */
 const maxKept = 30;
 
-/** Extras lists what exists but is not in the file. */
+/** Extras lists what exists but is not in the file. The objects of other files share one line. */
 function Extras({ all }: { all: Extra[] }) {
   const t = useT();
-  const kept = all.filter((e) => e.action === 'keep');
+  const isForeign = (e: Extra) => Boolean(e.owner) && !e.field;
+  const owners = all.filter((e) => e.action === 'keep' && isForeign(e)).map((e) => e.owner);
+  const kept = all.filter((e) => e.action === 'keep' && !isForeign(e));
+  const summary = [
+    ...(kept.length > maxKept ? [t('definitions.moreKept', { count: kept.length - maxKept })] : []),
+    ...(owners.length > 0 ? [t('definitions.foreign', { count: owners.length, list: [...new Set(owners)].join(', ') })] : []),
+  ];
   return (
     <Table
       variant="embedded"
       wrapLines
       header={t('definitions.extra', { count: all.length })}
-      footer={kept.length > maxKept && t('definitions.moreKept', { count: kept.length - maxKept })}
+      footer={summary.length > 0 && <div style={wrapped}>{lines(summary)}</div>}
       ariaLabels={{ tableLabel: t('definitions.extra', { count: all.length }) }}
       items={[...all.filter((e) => e.action !== 'keep'), ...kept.slice(0, maxKept)]}
       columnDefinitions={[
