@@ -4987,7 +4987,7 @@ components:
         health: {type: string, description: 'The `health` of the project''s worst problem, or `healthy`.'}
         rank: {type: integer, format: int64, description: Orders projects by health. A higher number is worse; absent if healthy.}
         problems: {type: integer, format: int64}
-        backlog: {type: integer, format: int64, description: The unsettled messages of all groups.}
+        backlog: {type: integer, format: int64, description: 'The unsettled messages of all groups, and the messages of queues without a group.'}
         dead_letters: {type: integer, format: int64}
         busiest_queue: {type: string, description: 'The queue or topic with the most requests in the last minute. A topic has the prefix `topic:`.'}
     ServiceHealth:
@@ -5028,7 +5028,8 @@ components:
         reason:
           type: string
           description: |
-            A group has the values of `health_reason`. A project or queue has `no_leader`, `no_statistics`, `storage_quota`, `max_bytes`,
+            A group has the values of `health_reason`. Instead of `target_failing`, it has `target_missing`, `target_full` or
+            `endpoint_failing` if the cause is known. A project or queue has `no_leader`, `no_statistics`, `storage_quota`, `max_bytes`,
             `rate_quota`, `other_limit`, `project_frozen` or `project_held`.
         since: {type: string, format: date-time}
         backlog: {type: integer, format: int64}
@@ -7415,6 +7416,7 @@ components:
         bytes: {type: integer, format: int64, description: 'Size of the retained messages, excluding replication.'}
         produced_messages: {type: integer, format: int64, description: Messages ever stored in the queue.}
         scheduled_messages: {type: integer, format: int64, description: Messages sent with a delay that are not due yet. Not part of `messages`.}
+        full: {type: boolean, description: 'Present if the queue has almost no room left below its `max_bytes`, so that sends are likely to be rejected.'}
     LiveGroups:
       description: The data of an event `groups`.
       type: object

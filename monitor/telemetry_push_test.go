@@ -106,7 +106,7 @@ type seen struct{ latest *leader.Latest }
 func (s *seen) Latest() *leader.Latest      { return s.latest }
 func (s *seen) Deliveries() (a, f, g int64) { return 4, 3, 2 }
 func (s *seen) LostPasses() int64           { return 1 }
-func accountOf(tenancy.ProjectID) string { return "123456789012" }
+func accountOf(tenancy.ProjectID) string    { return "123456789012" }
 
 func watching(groups int) *seen {
 	f := sample.Frame{Project: project, At: time.Unix(1_800_000_000, 0)}

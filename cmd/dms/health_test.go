@@ -57,7 +57,7 @@ func TestStatusListsEveryIssue(t *testing.T) {
 	succeeds(t, "", "key create --role viewer --description current --expires-in 1h")
 	succeeds(t, "", "project update first --queues 1 --topics 0 --alarms 3")
 
-	eventuallyMatches(t, `\n8 issues, including 1 group above:\n`, "status")
+	eventuallyMatches(t, `\n8 issues: 1 group in the table, and the following:\n`, "status")
 	contains(t, succeeds(t, "", "status"),
 		`- critical alarm "muted" is firing for jobs g, but is muted until `, `- critical alarm "unheard" is firing for jobs g`+"\n",
 		`- a notification of alarm "unheard" has failed: `, ` (old) expired at `,

@@ -8,6 +8,8 @@ import (
 
 	"dms/monitor/leader"
 	"dms/monitor/overview"
+	"dms/monitor/sample"
+	"dms/tenancy"
 	"dms/tenancy/storage/noderpc"
 )
 
@@ -27,20 +29,33 @@ func (c *Queues) ServeOverview(latest func() *leader.Latest) (stop func(), err e
 	var summarized time.Time // the requests of a topic are served one at a time
 	var parts []overview.Report
 	return overviewTopic.ServeParts(c.Nodes, func(struct{}) ([]overview.Report, error) {
-		sample := latest()
-		if sample == nil {
+		last := latest()
+		if last == nil {
 			return nil, errNotLeader
 		}
-		if !sample.At.Equal(summarized) {
-			summarized, parts = sample.At, splitOverview(overview.Summarize(sample))
+		if !last.At.Equal(summarized) {
+			summarized, parts = last.At, summarize(last)
 		}
 		return parts, nil
 	})
 }
 
-func splitOverview(r overview.Report) []overview.Report {
-	parts := []overview.Report{{At: r.At, Missing: r.Missing}}
-	for chunk := range slices.Chunk(r.Projects, projectsPerPart) {
+// summarize returns the parts of the response. The first has no projects.
+func summarize(latest *leader.Latest) []overview.Report {
+	frames := make(map[tenancy.ProjectID]sample.Frame, len(latest.Frames))
+	for _, f := range latest.Frames {
+		frames[f.Project] = f
+	}
+	projects := make([]overview.Project, len(latest.Projects))
+	for i, p := range latest.Projects {
+		if f, sampled := frames[p.ID]; sampled {
+			projects[i] = overview.Summarize(f, p.Queues, p.Used, p.Limits.StoredBytes)
+		} else {
+			projects[i] = overview.Unsampled(p.ID)
+		}
+	}
+	parts := []overview.Report{{At: latest.At, Missing: latest.Missing}}
+	for chunk := range slices.Chunk(projects, projectsPerPart) {
 		parts = append(parts, overview.Report{Projects: chunk})
 	}
 	return parts

@@ -67,20 +67,26 @@ func testOperatorsSeeNoData(t *testing.T, c *nodetest.Cluster, endpoint string) 
 	a.sns("Subscribe", "TopicArn", topic, "Protocol", "http", "Endpoint", endpoint+"/PRIVATE")
 	a.subscribeRaw(topic, "missing")
 	a.sns("Publish", "TopicArn", topic, "Message", "PRIVATE")
+	a.rest.Must(201, "POST", "/queues", `{"name":"small","max_bytes":1048576}`, &created)
+	for range 10 {
+		a.rest.Must(201, "POST", "/queues/"+created.ID+"/messages", `{"messages":[{"body":"`+strings.Repeat("PRIVATE", 14_000)+`"}]}`, nil)
+	}
+	a.await("the tenant to see the full queue", func() any { return strings.Contains(a.body("/health?queue_id="+created.ID), `"full":true`) }, true)
 
 	for node := range 3 { // at least two of them are not the monitoring leader
 		operator.Base = c.URL(t, node) + "/admin/v1"
 		a.await("the problems", func() any { return a.problemsOf(operator) }, strings.Join([]string{
 			"shop/orders/billing dead_letters has_dead_letters",
-			"shop/orders/hook failing target_failing",
+			"shop/orders/hook failing endpoint_failing",
 			"shop/orders/unread stuck no_consumer",
+			"shop/small/ full max_bytes",
 			"shop/topic:events/subscription#ID unconfirmed not_confirmed",
-			"shop/topic:events/to missing failing target_failing",
+			"shop/topic:events/to missing failing target_missing",
 		}, "\n"))
 	}
 	var shown api.Project
 	operator.Must(200, "GET", project+"?include_health=true", "", &shown)
-	a.equal("health and account", fmt.Sprint(shown.Health.Health, shown.Health.Problems, shown.Account), fmt.Sprint("unconfirmed", 5, a.account()))
+	a.equal("health and account", fmt.Sprint(shown.Health.Health, shown.Health.Problems, shown.Account), fmt.Sprint("full", 6, a.account()))
 
 	// The requests run in this order. Those on members name none, because the test needs its nodes.
 	const everything = "?include_usage=true&include_health=true"

@@ -158,6 +158,7 @@ type QueueStats struct {
 	Bytes     int64          `json:"bytes"`
 	Produced  uint64         `json:"produced_messages"`
 	Scheduled int64          `json:"scheduled_messages"`
+	Full      bool           `json:"full,omitempty"` // it has reached its max_bytes
 }
 
 // GroupStats has a group's statistics, named like the metrics.

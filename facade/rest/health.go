@@ -10,6 +10,7 @@ import (
 	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
+	"dms/monitor/overview"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -52,6 +53,7 @@ func (a *Adapter) isRecent(sampled time.Time) bool {
 func newQueueEvent(q domain.QueueStats) api.QueueStats {
 	return api.QueueStats{
 		ID: q.Ref.Queue, Name: q.Name, Mode: q.Mode, Messages: q.Messages, Bytes: q.Bytes, Produced: q.Last, Scheduled: q.Scheduled,
+		Full: overview.QueueIsFull(q),
 	}
 }
 

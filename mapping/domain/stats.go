@@ -62,7 +62,7 @@ type GroupStats struct {
 	HasTarget    bool // the coordinator delivers the messages; no consumer polls
 	HTTPTarget   bool
 	Subscription bool      // the group is an SNS subscription, whose Name is a digest
-	TargetQueue  string    // the name of a subscription's queue
+	TargetQueue  string    // the name of the target, if that is a queue
 	Unconfirmed  bool      // an SNS subscription that its endpoint has not confirmed
 	Held         bool      // an HTTP target of a held project
 	NeedsSecret  bool      // an HTTP target whose secret or Authorization value cannot be opened

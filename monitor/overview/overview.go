@@ -5,10 +5,10 @@ package overview
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"dms/mapping/domain"
-	"dms/monitor/leader"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -76,26 +76,14 @@ func (p *Project) Add(problems ...Problem) {
 	p.Problems = all[:min(len(all), MaxProblems)]
 }
 
-// Summarize returns the summary of the monitoring leader's latest sample.
-func Summarize(latest *leader.Latest) Report {
-	frames := make(map[tenancy.ProjectID]sample.Frame, len(latest.Frames))
-	for _, f := range latest.Frames {
-		frames[f.Project] = f
-	}
-	report := Report{At: latest.At, Missing: latest.Missing}
-	for _, p := range latest.Projects {
-		summary := Project{ID: p.ID}
-		if f, sampled := frames[p.ID]; sampled {
-			summary.addSample(p, f)
-		} else {
-			summary.Add(Problem{Health: "unavailable", Reason: "no_statistics"})
-		}
-		report.Projects = append(report.Projects, summary)
-	}
-	return report
+// Unsampled returns the summary of a project that could not be sampled.
+func Unsampled(id tenancy.ProjectID) Project {
+	return Project{ID: id, Total: 1, Problems: []Problem{{Health: "unavailable", Reason: "no_statistics"}}}
 }
 
-func (p *Project) addSample(stats leader.Project, f sample.Frame) {
+// Summarize returns the summary of a project's sample, and of the statistics from which that was taken.
+func Summarize(f sample.Frame, queues []domain.QueueStats, storedBytes, quota int64) Project {
+	p := Project{ID: f.Project}
 	rows := make(map[sample.Key]sample.Row, len(f.Rows))
 	mostRequests := int64(0)
 	for _, r := range f.Rows {
@@ -104,10 +92,17 @@ func (p *Project) addSample(stats leader.Project, f sample.Frame) {
 			mostRequests, p.BusiestQueue = requests, r.QueueName
 		}
 	}
-	problems := storageProblems(stats.Used, stats.Limits.StoredBytes)
-	for _, q := range stats.Queues {
+	byName := make(map[string]domain.QueueStats, len(queues))
+	for _, q := range queues {
+		byName[q.Name] = q
+	}
+	problems := storageProblems(storedBytes, quota)
+	for _, q := range queues {
 		if !q.Missing {
 			p.Queues++
+		}
+		if len(q.Groups) == 0 && !strings.HasPrefix(q.Name, domain.TopicPrefix) {
+			p.Backlog += q.Messages
 		}
 		problems = append(problems, queueProblems(q)...)
 		for _, g := range q.Groups {
@@ -116,6 +111,9 @@ func (p *Project) addSample(stats leader.Project, f sample.Frame) {
 			}
 			p.DeadLetters += g.DeadWaiting
 			if h := sample.Assess(f.At, q, g, rows[sample.Key{Queue: q.Ref.Queue, Group: g.ID}]); h.NeedsAttention() {
+				if h.Reason == "target_failing" {
+					h.Reason = targetReason(g, byName)
+				}
 				problems = append(problems, Problem{
 					QueueID: q.Ref.Queue, Queue: q.Name, GroupID: g.ID, Group: g.Label(), Health: h.Value, Reason: h.Reason, Since: h.Since,
 					Backlog: g.Available, InFlight: g.Outstanding, DeadLetters: g.DeadWaiting, Attempts: g.Failing.Attempts,
@@ -124,6 +122,7 @@ func (p *Project) addSample(stats leader.Project, f sample.Frame) {
 		}
 	}
 	p.Add(problems...)
+	return p
 }
 
 func storageProblems(used, quota int64) []Problem {
@@ -140,11 +139,46 @@ func queueProblems(q domain.QueueStats) []Problem {
 	switch {
 	case q.Unknown:
 		return []Problem{{QueueID: q.Ref.Queue, Queue: cmp.Or(q.Name, string(q.Ref.Queue)), Health: "unavailable", Reason: "no_leader"}}
-	case q.MaxBytes > 0 && isFull(q.Bytes, q.MaxBytes):
+	case QueueIsFull(q):
 		return []Problem{{QueueID: q.Ref.Queue, Queue: q.Name, Health: "full", Reason: "max_bytes", Backlog: q.Messages}}
 	}
 	return nil
 }
 
-// isFull allows for the last send, which was rejected because it did not fit.
-func isFull(used, limit int64) bool { return used >= limit-limit/50 }
+// QueueIsFull estimates whether a queue has reached its max_bytes. If it keeps messages only until they are consumed, those that
+// are settled but not deleted yet do not count.
+func QueueIsFull(q domain.QueueStats) bool {
+	used := q.Bytes
+	if q.Keep == domain.KeepUnread && len(q.Groups) > 0 && q.Messages > 0 {
+		unsettled := int64(0)
+		for _, g := range q.Groups {
+			if g.SharedTopic == nil {
+				unsettled = max(unsettled, g.Available)
+			}
+		}
+		used = q.Bytes / q.Messages * min(unsettled, q.Messages)
+	}
+	return q.MaxBytes > 0 && isFull(used, q.MaxBytes)
+}
+
+// targetReason says why a target fails, as far as the project's statistics show it. The target's own error is the tenant's data.
+func targetReason(g domain.GroupStats, queues map[string]domain.QueueStats) string {
+	target, exists := queues[g.TargetQueue]
+	_, someUnknown := queues[""]
+	switch {
+	case g.HTTPTarget:
+		return "endpoint_failing"
+	case g.TargetQueue == "" || g.Subscriber.Project != "":
+	case !exists && !someUnknown:
+		return "target_missing"
+	case QueueIsFull(target):
+		return "target_full"
+	}
+	return "target_failing"
+}
+
+// isFull reports whether so little room is left that sends are likely to be rejected: 2%, or up to 10% if that is less than a large message.
+func isFull(used, limit int64) bool {
+	const largeMessage = 1 << 20
+	return limit-used <= max(limit/50, min(limit/10, largeMessage))
+}

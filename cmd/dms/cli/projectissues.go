@@ -12,10 +12,8 @@ import (
 	"dms/facade/api"
 	"dms/facade/client"
 	"dms/monitor/alarm"
+	"dms/monitor/overview"
 )
-
-// storageWarning is the percentage of the storage quota from which "dms status" lists it.
-const storageWarning = 80
 
 // issueNotes lists the project's issues under a heading, which also counts the groups that need attention.
 func issueNotes(groups int, issues []string) []string {
@@ -24,7 +22,7 @@ func issueNotes(groups int, issues []string) []string {
 	}
 	heading := Counted(groups+len(issues), "issue")
 	if groups > 0 {
-		heading += ", including " + Counted(groups, "group") + " above"
+		heading += ": " + Counted(groups, "group") + " in the table, and the following"
 	}
 	notes := []string{heading + ":"}
 	for _, issue := range issues {
@@ -54,6 +52,15 @@ func (s *session) projectIssues() []string {
 		}
 	}
 	return slices.Concat(alarmIssues(alarms.Alarms), quotaIssues(quotas), keyIssues(keys.AccessKeys, time.Now()))
+}
+
+func queueIssues(queues []api.QueueStats) (issues []string) {
+	for _, q := range queues {
+		if q.Full {
+			issues = append(issues, fmt.Sprintf("%s has reached its max_bytes, and rejects sends; consume its messages, or raise --max-bytes", q.Name))
+		}
+	}
+	return issues
 }
 
 func alarmIssues(alarms []api.Alarm) (issues []string) {
@@ -91,8 +98,8 @@ func firingTargets(a api.Alarm) string {
 // quotaIssues includes a quota of 0, which is always full.
 func quotaIssues(all api.Quotas) (issues []string) {
 	q := all.Quotas
-	if s := q.Storage; s != nil && (s.Used >= s.Quota || percentUsed(*s) >= storageWarning) {
-		issues = append(issues, fmt.Sprintf("the project stores %s; sends fail when the quota is used up", storageText(*s)))
+	if s := q.Storage; s != nil && (s.Used >= s.Quota || percentUsed(*s) >= overview.NearlyFull) {
+		issues = append(issues, fmt.Sprintf("the project stores %s; a send fails if it does not fit", storageText(*s)))
 	}
 	addIfFull := func(objects string, used, quota int64) {
 		if used >= quota {

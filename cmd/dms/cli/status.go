@@ -41,7 +41,8 @@ func newStatus() *cobra.Command {
 		if allProjects {
 			return s.showServiceStatus()
 		}
-		all, err := s.statusLines()
+		report, unavailable := s.healthReport("")
+		all, err := s.statusLines(report, unavailable)
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func newStatus() *cobra.Command {
 		if len(all) == 0 {
 			table = [][]string{{"no backlog and no dead letters"}}
 		}
-		issues := s.projectIssues()
+		issues := append(queueIssues(report.Queues), s.projectIssues()...)
 		if s.format != "table" { // the result is a list of groups
 			for _, issue := range issues {
 				s.cmd.PrintErrln("warning:", Plain(issue))
@@ -114,8 +115,7 @@ func (s *session) sharedTarget(q api.Queue, topic string) *api.GroupTarget {
 }
 
 // statusLines takes the lines from the health report. It lists a queue's groups only if the report lacks something that they show.
-func (s *session) statusLines() ([]statusLine, error) {
-	report, unavailable := s.healthReport("")
+func (s *session) statusLines(report healthReport, unavailable error) ([]statusLine, error) {
 	queues, groups := make([]api.Queue, len(report.Queues)), make(map[string][]reportedGroup, len(report.Queues))
 	for i, q := range report.Queues {
 		queues[i] = api.Queue{ID: string(q.ID), Name: q.Name, Messages: q.Messages}
