@@ -13,6 +13,7 @@ import (
 
 	"dms/facade"
 	"dms/facade/middleware"
+	"dms/facade/ports"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"
@@ -51,6 +52,34 @@ func TestProjectRequestRateIsLimited(t *testing.T) {
 	clock.Advance(time.Second)
 	if got := s.do("GET", base+"/queues", ""); got.status != 200 {
 		t.Errorf("a second later: %d %s", got.status, got.body)
+	}
+}
+
+// quotaProjects gives every project rate quotas.
+type quotaProjects struct{ ports.Projects }
+
+func (q quotaProjects) Admit(ctx context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
+	p, err := q.Projects.Admit(ctx, id, name)
+	p.Limits.BytesPerSecond = 1024
+	return p, err
+}
+
+func TestRejectedSendsUseUpNoLimitOfOtherRequests(t *testing.T) {
+	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
+		o.Projects, o.Limits.RequestsPerSecond, o.Now = quotaProjects{o.Projects}, 3, testkit.NewClock(time.Unix(1_000_000, 0)).Now
+	})
+	large := strings.Repeat("x", 10_000)
+	valid := `{"messages":[{"body":"` + large + `"}]}`
+	for i, step := range []struct {
+		body string
+		want int
+	}{{large, 400}, {valid, 201}, {valid, 429}, {valid, 429}} {
+		if got := s.do("POST", queuePath+"/messages", step.body); got.status != step.want {
+			t.Errorf("send %d: %d %s, want %d", i, got.status, got.body, step.want)
+		}
+	}
+	if got := s.do("GET", base+"/queues", ""); got.status != 200 {
+		t.Errorf("the third request within the node's limit: %d %s", got.status, got.body)
 	}
 }
 

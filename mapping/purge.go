@@ -65,8 +65,19 @@ func (b *Broker) PurgeSelected(ctx context.Context, ref domain.QueueRef, p domai
 // CancelMessage removes one delayed message; see delay.Canceller.Cancel.
 func (b *Broker) CancelMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID) error {
 	return b.withQueue(ctx, ref, (*store.Project).CachedQueue, func(s *session, _ *store.Queue) error {
-		return store.ToError(b.canceller.Cancel(ctx, s.store, ref.Queue, id))
+		return s.cancelError(ctx, ref, b.canceller.Cancel(ctx, s.store, ref.Queue, id))
 	})
+}
+
+// cancelError reports a deleted queue rather than a missing message. A caller that has the queue's name then looks that up again,
+// and finds the message in the recreated queue.
+func (s *session) cancelError(ctx context.Context, ref domain.QueueRef, err error) error {
+	if store.Has(err, errcode.MessageNotFound) || store.Has(err, errcode.TooLate) {
+		if _, missing := s.store.ExistingQueue(ctx, ref); missing != nil {
+			return missing
+		}
+	}
+	return store.ToError(err)
 }
 
 // purgeSource implements Purge, but does not remove a group's redriven messages.

@@ -83,7 +83,7 @@ func (s *session) admits(ctx context.Context, id domain.QueueID, r *policy.Reque
 // CancelSharedMessage is CancelMessage for a message that the account of another project has sent.
 func (b *Broker) CancelSharedMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID, sender string) error {
 	return b.withQueue(ctx, ref, (*store.Project).CachedQueue, func(s *session, _ *store.Queue) error {
-		return store.ToError(b.canceller.CancelFrom(ctx, s.store, ref.Queue, id, sender))
+		return s.cancelError(ctx, ref, b.canceller.CancelFrom(ctx, s.store, ref.Queue, id, sender))
 	})
 }
 

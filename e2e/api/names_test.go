@@ -148,6 +148,14 @@ func testCancelThroughSQS(nodes []twoAPIs) {
 	a.equal("delayed", a.attribute("reminders", "ApproximateNumberOfMessagesDelayed"), "0")
 	a.equal("in flight", a.attribute("reminders", "ApproximateNumberOfMessagesNotVisible"), "1")
 
+	b := a
+	b.awsNode = 1
+	b.do("DeleteMessage", "QueueUrl", "reminders", "ReceiptHandle", first) // the second node caches the queue's ID
+	a.do("DeleteQueue", "QueueUrl", "reminders")
+	a.create("reminders")
+	b.do("DeleteMessage", "QueueUrl", "reminders", "ReceiptHandle", a.schedule("reminders"))
+	a.equal("delayed in the recreated queue", a.attribute("reminders", "ApproximateNumberOfMessagesDelayed"), "0")
+
 	topic := a.topic("events")
 	published := a.sns("Publish", "TopicArn", topic, "Message", "later", "MessageAttributes.entry.1.Name", "DMS.Delay",
 		"MessageAttributes.entry.1.Value.DataType", "String", "MessageAttributes.entry.1.Value.StringValue", "1h").MessageID

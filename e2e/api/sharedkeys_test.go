@@ -145,6 +145,7 @@ func (p partners) testPartnerThroughREST() {
 	analytics.rest.Must(400, "POST", shared+"/groups/sqs/ack", ackWith(d, `,"status":"fail","reason":"text"`), nil)
 	shop.set("orders", "Policy", strings.Replace(shop.attribute("orders", "Policy"), `"sqs:ChangeMessageVisibility",`, "", 1))
 	analytics.rest.Must(404, "POST", shared+"/groups/sqs/ack", ackWith(d, `,"status":"release"`), nil)
+	analytics.rest.Must(404, "GET", shared+"/groups/sqs/messages?on_timeout=release", "", nil)
 	var acked api.AckResult
 	analytics.rest.Must(200, "POST", shared+"/groups/sqs/ack", ackWith(d, ""), &acked)
 	analytics.equal("acknowledged", acked.Success, 1)

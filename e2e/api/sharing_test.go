@@ -390,6 +390,8 @@ func (p partners) testRestore() {
 		return sent == "ServiceUnavailable"
 	}, false)
 	analytics.equal("send to the copy", sent, "QueueDoesNotExist")
+	shareForSending := `{"account":"` + analytics.account() + `","uses":["send"]}`
+	copied.contains("sharing the copy", copied.response("POST", "/queues/orders/share", shareForSending), "inactive grants of sqs:")
 	copied.sns("Publish", "TopicArn", copied.topic("events"), "Message", "from the copy")
 	copied.await("the reason", func() any {
 		return strings.Contains(copied.body(copied.pathOf("topic:events")+"/groups"), "grant is not in effect")

@@ -68,20 +68,27 @@ func (p *plan) blindURL(stored, given string) string {
 	return stored
 }
 
-func looksAlike(a, b string) bool { return b != "" && visibleURL(a, "") == visibleURL(b, "") }
+func looksAlike(stored, given string) bool {
+	return given != "" && len(given) <= domain.MaxTargetURL && visibleURL(stored, "") == visibleURL(given, "")
+}
 
 // matchSubscriptions returns the definitions, each bound to the stored subscription that its URL may mean. It adds those to given.
 func matchSubscriptions(topic *queueState, all []Subscription, given map[*domain.Group]string) []Subscription {
 	all = slices.Clone(all) // aliases can share a list
+	visible := make(map[*domain.Group]string) // each URL is parsed once, because every pair is compared
+	for _, g := range topic.groups {
+		if t := g.Routing.Target; t.IsHTTP() {
+			visible[g] = visibleURL(t.HTTP.URL, "")
+		}
+	}
 	for _, exactly := range []bool{true, false} {
 		for i, d := range all {
-			if d.URL == "" || d.group != "" {
+			if d.URL == "" || d.group != "" || len(d.URL) > domain.MaxTargetURL {
 				continue
 			}
-			name := snstopic.HTTPGroupName(d.URL)
+			name, looks := snstopic.HTTPGroupName(d.URL), visibleURL(d.URL, "")
 			at := slices.IndexFunc(topic.groups, func(g *domain.Group) bool {
-				t := g.Routing.Target
-				return t.IsHTTP() && given[g] == "" && (g.Name == name || !exactly && looksAlike(t.HTTP.URL, d.URL))
+				return g.Routing.Target.IsHTTP() && given[g] == "" && (g.Name == name || !exactly && visible[g] == looks)
 			})
 			if at >= 0 {
 				all[i].group, given[topic.groups[at]] = topic.groups[at].Name, d.URL

@@ -138,12 +138,15 @@ func visibleURL(text, previous string) string {
 		visible.User = url.User(mask(u.User.String() == old.User.String()))
 	}
 	var query []string
-	oldQuery := strings.Split(old.RawQuery, "&")
+	inOld := make(map[string]bool)
+	for parameter := range strings.SplitSeq(old.RawQuery, "&") {
+		inOld[parameter] = true
+	}
 	for parameter := range strings.SplitSeq(u.RawQuery, "&") {
 		if name, value, _ := strings.Cut(parameter, "="); strings.Trim(value, "=") != "" {
-			query = append(query, name+"="+mask(slices.Contains(oldQuery, parameter)))
+			query = append(query, name+"="+mask(inOld[parameter]))
 		} else if parameter != "" { // possibly a token without a name
-			query = append(query, mask(slices.Contains(oldQuery, parameter)))
+			query = append(query, mask(inOld[parameter]))
 		}
 	}
 	visible.RawQuery = strings.Join(query, "&")

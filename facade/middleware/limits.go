@@ -136,7 +136,7 @@ func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
 	}
 	if info.member {
 		g.limiters.projects.Charge(info.project, info.received+sent, g.deps.Now())
-		g.countTraffic(info)
+		g.countTraffic(info, status)
 	}
 }
 

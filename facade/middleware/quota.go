@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"net/http"
 	"time"
 
 	"dms/tenancy/base/errcode"
@@ -39,6 +40,7 @@ func (g *Gate) checkQuota(c *Call) error {
 		return nil
 	}
 	c.Info.rateLimited = true
+	g.limiters.projects.Refund(c.Project.ID, g.deps.Now()) // the project's consumers share that limit
 	const advice = "; retry later, or ask the operator to raise the quota"
 	switch l := c.Project.Limits; exceeded {
 	case ratelimit.SendRequests:
@@ -60,10 +62,14 @@ func (g *Gate) delayRejection(c *Call) {
 }
 
 // countTraffic counts a finished request of a project's member.
-func (g *Gate) countTraffic(info *Info) {
+func (g *Gate) countTraffic(info *Info, status int) {
 	now := g.deps.Now()
-	if unknown := info.received - info.charged; info.admittedSend && unknown > 0 { // the body was chunked or compressed
-		g.config.Quotas.ChargeBytes(info.project, unknown, now)
+	size := info.received // more than was declared if the body was chunked or compressed
+	if status >= http.StatusBadRequest && status < http.StatusInternalServerError {
+		size = 0 // a send that is too large, or not permitted, must not hold up the others
+	}
+	if info.admittedSend && size != info.charged {
+		g.config.Quotas.ChargeBytes(info.project, size-info.charged, now)
 	}
 	result := ratelimit.Served
 	switch {

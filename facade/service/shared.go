@@ -151,6 +151,11 @@ func (s *Service) receiveShared(ctx context.Context, c *middleware.Call, rec dom
 	if len(rec.MessageTags) > 0 {
 		return domain.Batch{}, errcode.Errorf(errcode.BadParameters, "tag cannot filter the queue of another project")
 	}
+	if rec.ReleaseOnTimeout {
+		if err := c.Enforce(c.Queue.Queue, policy.Named("ChangeMessageVisibility")); err != nil {
+			return domain.Batch{}, err
+		}
+	}
 	if rec.Attempt != "" {
 		rec.Attempt = s.Account(c) + "\n" + rec.Attempt
 	}

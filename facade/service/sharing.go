@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"dms/facade/api"
 	"dms/facade/apierror"
@@ -87,6 +88,9 @@ func (s *Service) Share(c *middleware.Call, req api.Share) (result api.SharingRe
 	case projects[in.account] == "":
 		return result, errcode.Errorf(errcode.BadManageBody, "no project has the account %s", in.account)
 	}
+	if err := s.checkInactiveGrants(c, in); err != nil {
+		return result, err
+	}
 	result.Account = in.account
 	err = s.EditPolicy(c, in.account, func(text string) (next string, err error) {
 		next, result.Statements, err = sqsqueue.AddShares(text, in.shares)
@@ -103,6 +107,28 @@ func (s *Service) Share(c *middleware.Call, req api.Share) (result api.SharingRe
 	result.Actions = actionsOf(p, in.account)
 	result.Warnings = slices.Concat(s.PolicyWarnings(c.Project.ID, q.Name, q.SQS), s.denials(p, in), ownerWarning(q, result))
 	return result, nil
+}
+
+// checkInactiveGrants rejects a share that would grant more than it names. The policy can have grants to the account that are not in
+// effect, as after a restore, and all grants to one account take effect together.
+func (s *Service) checkInactiveGrants(c *middleware.Call, in sharing) error {
+	q, _, err := s.Broker.CurrentSQSQueue(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	text, _, err := sqsqueue.AddShares("", in.shares)
+	if err != nil {
+		return err
+	}
+	requested := actionsOf(s.PolicyOf(c.Project.ID, q.Name, policy.WithText(nil, q.Name, text)), in.account)
+	for _, g := range s.PolicyOf(c.Project.ID, q.Name, q.SQS).Grants() {
+		further := slices.DeleteFunc(g.Actions, func(action string) bool { return slices.Contains(requested, action) })
+		if g.Account == in.account && g.Project != s.Tenants.OfAccount(in.account) && len(further) > 0 {
+			return errcode.Errorf(errcode.BadManageBody, "sharing would also put the policy's inactive grants of %s to account %s into effect: "+
+				"remove those statements, or set the policy again to confirm them", strings.Join(further, ", "), in.account)
+		}
+	}
+	return nil
 }
 
 func actionsOf(p *policy.Policy, account string) []string {

@@ -55,6 +55,13 @@ func (p *Projects) Admit(id tenancy.ProjectID, now time.Time) Verdict {
 	return Verdict{OK: true, Remaining: max(int(b.requests.TokensAt(now)), 0)}
 }
 
+// Refund undoes Admit.
+func (p *Projects) Refund(id tenancy.ProjectID, now time.Time) {
+	if p.requests > 0 {
+		p.of(id).requests.ReserveN(now, -1)
+	}
+}
+
 // Charge counts the bytes of a request and its response. They are known only at the end, so a project can overdraw, and then waits.
 func (p *Projects) Charge(id tenancy.ProjectID, bytes int64, now time.Time) {
 	if p.bytes == 0 || bytes <= 0 {

@@ -135,14 +135,14 @@ func (q *Quotas) Admit(p tenancy.Project, kind Kind, size int64, now time.Time) 
 	return None
 }
 
-// ChargeBytes adds bytes to an admitted send, whose size was not known in advance.
+// ChargeBytes corrects the size of an admitted send. bytes can be negative.
 func (q *Quotas) ChargeBytes(id tenancy.ProjectID, bytes int64, now time.Time) {
 	a := q.lock(id, now)
 	defer a.mu.Unlock()
 	a.allowances[sendBytes].tokens -= float64(bytes)
 	second := a.counts.current()
-	second.demand[sendBytes] += bytes
-	second.sentBytes += bytes
+	second.demand[sendBytes] = max(second.demand[sendBytes]+bytes, 0)
+	second.sentBytes = max(second.sentBytes+bytes, 0)
 }
 
 // Result is how a request has ended.
