@@ -33,6 +33,8 @@ type Grant struct {
 	Account string
 	Project tenancy.ProjectID // "" if the grant is not in effect
 	Actions []string
+	// Conditional is set if every statement of the grant has a condition, as that for a single topic does.
+	Conditional bool
 }
 
 // Reveals reports whether the grant lets the other project read messages.
@@ -44,15 +46,19 @@ func (g Grant) Reveals() bool {
 
 // Describe returns a sentence about the grant.
 func (g Grant) Describe(inEffect bool) string {
-	if inEffect {
-		return "Policy grants " + strings.Join(g.Actions, ", ") + " to account " + g.Account
+	granted := "Policy grants " + strings.Join(g.Actions, ", ") + " to account " + g.Account
+	switch {
+	case inEffect && g.Conditional:
+		return granted + ", under conditions"
+	case inEffect:
+		return granted
 	}
 	return "Policy grants nothing to account " + g.Account + " yet: set it again. A project must have that account, and every Deny must be enforceable"
 }
 
 // Grants returns the grants of a policy, sorted by account.
 func (p *Policy) Grants() (all []Grant) {
-	offered := make(map[string]actionSet)
+	offered, unconditional := make(map[string]actionSet), make(map[string]bool)
 	for _, st := range p.all() {
 		if st.deny || p.neverGrants(&st) != "" {
 			continue
@@ -60,11 +66,12 @@ func (p *Policy) Grants() (all []Grant) {
 		for _, account := range st.accounts {
 			if account != p.Account {
 				offered[account] |= st.actions & shareable & p.service().all
+				unconditional[account] = unconditional[account] || len(st.conditions) == 0
 			}
 		}
 	}
 	for _, account := range slices.Sorted(maps.Keys(offered)) {
-		all = append(all, Grant{account, p.grantees[account], p.service().list(offered[account])})
+		all = append(all, Grant{account, p.grantees[account], p.service().list(offered[account]), !unconditional[account]})
 	}
 	return all
 }

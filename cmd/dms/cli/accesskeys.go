@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -18,7 +19,21 @@ import (
 
 func newKey() *cobra.Command {
 	list := call("list", "List the project's access keys", func(s *session, _ []string) error {
-		return s.showList("/access-keys", "access_keys", "id", "roles", "description", "last_used_at", "expires_at")
+		all, err := s.records("/access-keys", url.Values{}, "access_keys", math.MaxInt)
+		keys, err := decodeRecords[api.AccessKey](all, err)
+		if err != nil {
+			return err
+		}
+		table := tableOf(all, "id", "roles", "description", "last_used_at", "expires_at")
+		table[0] = append(table[0], "QUEUES")
+		for i, k := range keys {
+			var queues []string
+			for _, q := range k.Queues {
+				queues = append(queues, api.Value(q.Queue))
+			}
+			table[i+1] = append(table[i+1], strings.Join(queues, ","))
+		}
+		return s.Show(all, table)
 	}, "dms key list")
 	show := call("show KEY", "Show an access key and its permissions", func(s *session, args []string) error {
 		return s.showResponse(http.MethodGet, keyPath(args[0]), nil)

@@ -41,6 +41,29 @@ in them, so review the file before you commit it.`
 // ErrDrift is the result of "dms apply --check" for a project that does not match the file.
 var ErrDrift = errors.New("the project differs from the file")
 
+// driftOf names the objects and fields that count as drift.
+func driftOf(result definitions.Result) (all []string) {
+	for _, c := range result.Changes {
+		if c.Action != definitions.Unchanged {
+			all = append(all, c.Kind+" "+c.Name)
+		}
+	}
+	for _, e := range result.Extra {
+		if e.Drift {
+			all = append(all, strings.TrimSpace(e.Kind+" "+e.Name+" "+e.Field)+" (not in the file)")
+		}
+	}
+	return all
+}
+
+func driftError(drift []string) error {
+	const named = 5
+	if more := len(drift) - named; more > 0 {
+		drift = append(drift[:named], fmt.Sprintf("and %d more", more))
+	}
+	return fmt.Errorf("%w: %s", ErrDrift, strings.Join(drift, ", "))
+}
+
 func newApply() *cobra.Command {
 	var o definitions.Options
 	var check, prune bool
@@ -65,9 +88,8 @@ func newApply() *cobra.Command {
 		switch {
 		case err != nil:
 			return err
-		case check && (slices.ContainsFunc(result.Extra, func(e *definitions.Extra) bool { return e.Drift }) ||
-			slices.ContainsFunc(result.Changes, func(c definitions.Change) bool { return c.Action != definitions.Unchanged })):
-			return ErrDrift
+		case check && len(driftOf(result)) > 0:
+			return driftError(driftOf(result))
 		case result.DryRun:
 			s.cmd.PrintErrln("dry run: nothing was changed")
 		}
