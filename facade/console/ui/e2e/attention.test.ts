@@ -83,6 +83,14 @@ test('every full quota is listed and counted, also that of alarms and a quota of
   await s.shows(/^Alarms.*Full1 of 1$/);
 });
 
+test('a queue at its size limit is listed', async () => {
+  const queue = await create(w, '/queues', { name: 'bounded', max_bytes: 2 << 20 });
+  for (const size of [200_000, 10_000]) await until('a rejection', () => send(w, queue, 1, { body: 'x'.repeat(size) }).then(() => false, (err: Error) => err.message.includes('10240020') || err.message));
+  await go('/');
+  await s.role('link', /^Settings: bounded is at its size limit/).waitFor();
+  await heading(1);
+});
+
 test("Usage has the service's limits", async () => {
   const { limits } = (await w.api<QuotaList>('/quotas?include_limits=true')).quotas;
   await go('/usage');

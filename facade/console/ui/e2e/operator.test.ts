@@ -1,6 +1,6 @@
 // An operator finds the project, queue and cause of an incident, and limits a project that floods.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Project, QuotaList } from '../src/api/types';
+import type { Project, QueueList, QuotaList } from '../src/api/types';
 import { screen, usable, type Screen } from './screen';
 import { create, groupsOf, send, take } from './situations';
 import { api, world, type Visitor, type World } from './world.mjs';
@@ -49,6 +49,10 @@ test('the open page gains the problems of all projects, worst first, and shows n
   expect(await s.page.locator('main').textContent()).not.toContain('confidential');
   await usable(s.page, 'service-health');
 
+  await go('/');
+  await s.shows('1 problem needs attention in 1 other project.');
+  await usable(s.page, 'operator-overview');
+  await s.role('link', 'View all problems').click();
   await s.role('searchbox', 'Find a project, queue or problem').fill('stuck payments');
   await eventually(column('Needs attention')).toEqual([name]);
 
@@ -73,6 +77,16 @@ test('a page that cannot be refreshed does not say "No issues"', async () => {
   onTestFinished(w.gate.open);
   w.gate.shut();
   await s.page.getByText('No issues').waitFor({ state: 'detached' });
+});
+
+test('a target whose queue was deleted is named as the cause', async () => {
+  await other.api('/definitions', { queues: [{ name: 'doomed' }], topics: [{ name: 'events', subscriptions: [{ queue: 'doomed' }] }] });
+  const { queues } = await other.api<QueueList>('/queues');
+  const idOf = (wanted: string) => queues.find((q) => q.name === wanted)!.id;
+  await other.api(`/queues/${idOf('doomed')}`, undefined, 'DELETE');
+  await send(other, idOf('topic:events'), 3);
+  await go('/admin/health');
+  await s.role('row', /events \/ to doomed .*The target queue does not exist/).waitFor();
 });
 
 test('a tenant cannot open the page', async () => {
@@ -114,7 +128,7 @@ test('a flooding project is found and limited, and sees its quota and rejections
 
   await go('/admin/projects?sort=rejections');
   await eventually(firstProject).toMatch(/^demo/);
-  await s.shows('quota: 2 sends');
+  await s.shows(/^sends: [\d.]+ of 2$/);
   await s.click('Edit demo');
   await s.fill('Send requests per second', '');
   await s.confirm('Save changes');

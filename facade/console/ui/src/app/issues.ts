@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { listAlarms, listKeys, showUsage } from '../api/queries';
-import type { AccessKey, Alarm, QuotaList } from '../api/types';
+import type { AccessKey, Alarm, HealthReport, QuotaList } from '../api/types';
 import { useT, type Key, type T } from '../i18n';
 import { hasExpired } from '../lib/accesskey';
 import { displayName } from '../lib/queuekind';
@@ -58,6 +58,12 @@ function rateLimiting(t: T, list: QuotaList | undefined): Issue[] {
   const traffic = list?.quotas.rates?.traffic;
   if (!traffic?.recently_rate_limited) return [];
   return [{ id: 'rates', level: traffic.rejected_per_second > 0 ? 'error' : 'warning', text: t('issue.ratelimited', { n: traffic.recently_rate_limited }), ...usagePage }];
+}
+
+/** fullQueues is not part of useIssues, because the bell would then request the health of all queues on every page. */
+export function fullQueues(t: T, report: HealthReport | undefined): Issue[] {
+  const full = report?.queues.filter((q) => q.full) ?? [];
+  return full.map((q) => ({ id: `full ${q.id}`, level: 'error', text: t('issue.full', { name: displayName(q) }), path: `/queues/${q.id}?tab=settings`, page: 'queue.settings' }));
 }
 
 /**

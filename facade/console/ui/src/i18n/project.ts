@@ -10,6 +10,7 @@ export const project = {
   'issue.muted': ['Alarm {name} ({severity}) is firing on {queues}, and is muted until {until}', 'L’alarme {name} ({severity}) est active sur {queues}, et en sourdine jusqu’au {until}'],
   'issue.notification': ['A notification of alarm {name} failed: {error}', 'Une notification de l’alarme {name} a échoué : {error}'],
   'issue.key': ['Access key {name} expired on {at}', 'La clé d’accès {name} a expiré le {at}'],
+  'issue.full': ['{name} is at its size limit. Sends that do not fit are rejected.', '{name} a atteint sa taille maximale. Les envois qui la dépassent sont rejetés.'],
   'issue.ratelimited': ['Rate quota: {n, plural, one {# request was} other {# requests were}} rejected in the last 15 minutes', 'Quota de débit : {n, plural, one {# requête rejetée} other {# requêtes rejetées}} ces 15 dernières minutes'],
   'overview.quota.queues': ['Queue quota: {used} of {quota} used', 'Quota de files : {used} sur {quota}'],
   'overview.quota.topics': ['Topic quota: {used} of {quota} used', 'Quota de rubriques : {used} sur {quota}'],

@@ -4,7 +4,7 @@ import { useNavigate } from 'react-router';
 import { largest } from '../api/health';
 import { auditPage, listAlarms, listQueues, showLatest } from '../api/queries';
 import type { AuditRecord } from '../api/types';
-import { useIssues } from '../app/issues';
+import { fullQueues, useIssues } from '../app/issues';
 import { PageHeader } from '../app/page';
 import { useProjectQuery } from '../app/projectquery';
 import { useWho } from '../app/session';
@@ -20,6 +20,7 @@ import { AllClear, Empty, Failure, Skeleton, useOnly } from '../parts/states';
 import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Attention, Issues } from './Attention';
+import { OtherProjects } from './OtherProjects';
 import { concerns, missingQueues } from './overview';
 import { rows } from './queues';
 
@@ -31,13 +32,13 @@ export default function Overview() {
   const f = useFormat();
   const go = useNavigate();
   const live = useLive();
-  const { can, canInProject, project } = useWho();
+  const { can, canInProject, operator, project } = useWho();
   const observer = canInProject('observe');
   const only = useOnly();
   const queues = useQuery(listQueues(project.id));
   const latest = useProjectQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const alarms = useProjectQuery(listAlarms(project.id));
-  const { others: issues, answers } = useIssues(10_000);
+  const { others, answers } = useIssues(10_000);
   const health = useHealth();
   // Whoever begins with the guide keeps it until it is closed.
   const [guided, setGuided] = useState<boolean | null>(null);
@@ -46,6 +47,7 @@ export default function Overview() {
   const unmuted = useMemo(() => alarms.data?.alarms.filter((a) => a.status !== 'muted'), [alarms.data]);
   const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, unmuted), [queues.data, health.of, latest.data, unmuted]);
   const list = useMemo(() => concerns([...all, ...rows(missingQueues(health.answer.data), health.of, undefined, unmuted)]), [all, health.answer.data, health.of, unmuted]);
+  const issues = [...fullQueues(t, health.answer.data), ...others];
   const count = list.length + issues.length;
   const unavailable = [health.answer, latest, alarms].some((q) => q.isError || (q.isPending && q.errorUpdateCount > 0));
   const unknown = all.filter((r) => r.health === 'unknown').length;
@@ -67,6 +69,7 @@ export default function Overview() {
     return (
       <SpaceBetween size="l">
         {header}
+        {operator && <OtherProjects />}
         {queues.error ? <Failure error={queues.error} retry={() => void queues.refetch()} /> : <Skeleton lines={6} />}
       </SpaceBetween>
     );
@@ -74,6 +77,7 @@ export default function Overview() {
   return (
     <SpaceBetween size="l">
       {header}
+      {operator && <OtherProjects />}
       {guide && (
         <Suspense fallback={<Skeleton />}>
           <Guide onBegin={() => setGuided(true)} onClose={() => setGuided(false)} />
@@ -96,7 +100,7 @@ export default function Overview() {
           {list.length > 0 && <Attention concerns={list} />}
           {!unavailable && health.answer.data && (unknown > 0
             ? <StatusIndicator type="unknown">{t('overview.unknown', { n: unknown })}</StatusIndicator>
-            : count === 0 && <AllClear answers={[queues, health.answer, ...(observer ? [latest] : []), ...answers]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
+            : count === 0 && <AllClear answers={[queues, health.answer, ...(observer ? [latest] : []), ...answers]} complete={health.answer.data.complete} title={t(operator ? 'service.calmhere' : 'overview.calm')} />)}
           {issues.length > 0 && <Issues issues={issues} />}
         </SpaceBetween>
       </Container>

@@ -13,7 +13,7 @@ export function useTrafficColumns(): Column<Project>[] {
       id: 'requests',
       header: t('rates.column.requests'),
       cell: ({ traffic, limits: { requests_per_second: quota } }) => (
-        <><Num of={traffic?.requests_per_second}>{f.short(traffic?.requests_per_second)}</Num>{quota ? <div className="muted">{t('rates.sendquota', { n: f.count(quota) })}</div> : null}</>
+        <><Num of={traffic?.requests_per_second}>{f.short(traffic?.requests_per_second)}</Num>{quota ? <div className="muted">{t('rates.sendcount', { used: f.short(traffic?.sends_per_second), quota: f.count(quota) })}</div> : null}</>
       ),
     },
     {
