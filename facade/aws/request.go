@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"dms/facade/aws/awserr"
+	"dms/tenancy/base/scratch"
 )
 
 const (
@@ -196,12 +197,15 @@ func (a xmlResponse) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
 
 var responseOptions = json.JoinOptions(json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 
-func writeJSON(w http.ResponseWriter, status int, response any) error {
-	text, err := json.Marshal(response, responseOptions)
-	if err != nil {
-		return err
-	}
-	return send(w, status, "application/x-amz-json-1.0", text)
+func writeJSON(w http.ResponseWriter, status int, response any) (err error) {
+	scratch.Use(func(buffer []byte) []byte {
+		text := bytes.NewBuffer(buffer)
+		if err = json.MarshalWrite(text, response, responseOptions); err == nil {
+			err = send(w, status, "application/x-amz-json-1.0", text.Bytes())
+		}
+		return text.Bytes()
+	})
+	return err
 }
 
 func writeXML(w http.ResponseWriter, status int, response any) error {

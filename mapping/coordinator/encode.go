@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Every message that is delivered through another node is in the response to a poll, and in a SettleRequest. JSON would cost more
-// than the rest of that hop, so both have a binary encoding.
+// Every message that is delivered through another node is in the response to a poll, and in a SettleRequest or UseRequest. JSON would
+// cost more than the rest of that hop, so these have a binary encoding.
 // A node uses the encoding only after its peer has asked for it. Node names are new for each start, so that holds for the name.
 
 // binaryVersion is the first byte of a binary encoding. The JSON encodings begin with '{' or 0.
@@ -121,6 +121,39 @@ func decodeSettleRequest(data []byte, request *SettleRequest) error {
 		d.Index, d.Seq, d.Count, d.Gen, d.Until = int(r.uint32()), r.uint64(), r.uint32(), r.uint32(), int64(r.uint64())
 		r.flags(&d.Success, &d.Release)
 		d.Delay, d.Reason = time.Duration(r.uint64()), r.text()
+	}
+	return r.err
+}
+
+func encodeUseRequest(request UseRequest) []byte {
+	const useSize = 48
+	w := encoder(make([]byte, 0, useSize*(2+len(request.All))))
+	w.uint8(binaryVersion)
+	w.text(string(request.Group))
+	w.uint8(uint8(request.Kind))
+	w.flags(request.Again)
+	w.uint32(uint32(len(request.All)))
+	for _, u := range request.All {
+		w.bytes(u.Batch.bytes[:u.Batch.size])
+		w.uint64(u.Seq)
+		w.uint32(u.Gen)
+		w.flags(u.Delete)
+		w.uint64(uint64(u.Hide))
+	}
+	return w
+}
+
+func decodeUseRequest(data []byte, request *UseRequest) error {
+	r := decoder{rest: data[1:]}
+	request.Group, request.Kind = domain.GroupID(r.text()), domain.Kind(r.uint8())
+	r.flags(&request.Again)
+	request.All = make([]Use, r.count())
+	for i := range request.All {
+		u := &request.All[i]
+		u.Batch.size = uint8(copy(u.Batch.bytes[:], r.bytes()))
+		u.Seq, u.Gen = r.uint64(), r.uint32()
+		r.flags(&u.Delete)
+		u.Hide = time.Duration(r.uint64())
 	}
 	return r.err
 }

@@ -34,10 +34,17 @@ func fullSettleRequest() SettleRequest {
 	}
 }
 
+func fullUseRequest() UseRequest {
+	first := Use{Batch: NewBatchID(), Seq: 1 << 40, Gen: 3, Delete: true, Hide: time.Hour}
+	return UseRequest{Group: "g-1", Kind: domain.Redriven, Again: true, All: []Use{first, {Seq: 2}}}
+}
+
 // A new field that its binary encoding omits would be lost only between nodes, so each must have a value in the examples.
 func TestTheExamplesOfBinaryEncodingsSetEveryField(t *testing.T) {
-	batch, request := fullLeasedBatch(), fullSettleRequest()
-	for _, example := range []any{batch, batch.Origin, batch.Messages[0], batch.Messages[0].Delivery, batch.Messages[0].Found, request, request.All[0]} {
+	batch, request, use := fullLeasedBatch(), fullSettleRequest(), fullUseRequest()
+	for _, example := range []any{
+		batch, batch.Origin, batch.Messages[0], batch.Messages[0].Delivery, batch.Messages[0].Found, request, request.All[0], use, use.All[0],
+	} {
 		for field, value := range reflect.ValueOf(example).Fields() {
 			if value.IsZero() {
 				t.Errorf("%T.%s is not set", example, field.Name)
@@ -82,19 +89,24 @@ func TestAnEmptyPollHasAnEmptyResponse(t *testing.T) {
 	}
 }
 
-func TestASettleRequestIsTheSameInEveryEncoding(t *testing.T) {
+func TestARequestIsTheSameInEveryEncoding(t *testing.T) {
 	for _, binary := range []bool{false, true} {
-		want := fullSettleRequest()
-		want.Stopped = !binary // tells the flags apart
-		data := MethodSettle.encodeRequest(want, binary)
-		var got SettleRequest
-		if err := MethodSettle.decodeRequest(data, &got); err != nil || isBinary(data) != binary || !reflect.DeepEqual(got, want) {
-			t.Errorf("binary %t: got %+v, %v; want %+v", binary, got, err, want)
-		}
-		for n := range len(data) {
-			if MethodSettle.decodeRequest(data[:n], new(SettleRequest)) == nil {
-				t.Errorf("binary %t: %d of %d bytes were accepted", binary, n, len(data))
-			}
+		settle := fullSettleRequest()
+		settle.Stopped = !binary // tells the flags apart
+		checkRequestEncoding(t, MethodSettle, settle, binary)
+		checkRequestEncoding(t, MethodApplyHandles, fullUseRequest(), binary)
+	}
+}
+
+func checkRequestEncoding[Q, A any](t *testing.T, op method[Q, A], want Q, binary bool) {
+	data := op.encodeRequest(want, binary)
+	var got Q
+	if err := op.decodeRequest(data, &got); err != nil || isBinary(data) != binary || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s, binary %t: got %+v, %v; want %+v", op.name, binary, got, err, want)
+	}
+	for n := range len(data) {
+		if op.decodeRequest(data[:n], new(Q)) == nil {
+			t.Errorf("%s, binary %t: %d of %d bytes were accepted", op.name, binary, n, len(data))
 		}
 	}
 }

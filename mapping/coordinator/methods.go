@@ -61,12 +61,15 @@ var (
 	// MethodSettle acknowledges, fails or releases deliveries.
 	MethodSettle = method[SettleRequest, settleResults]{
 		name: "settle", handle: whileOpen((*Coordinator).settle), once: true, retry: SettleRequest.retry,
-		binary: &requestCodec[SettleRequest, settleResults]{encodeSettleRequest, decodeSettleRequest, func(r *settleResults) *bool { return &r.Binary }},
+		binary: &requestCodec[SettleRequest, settleResults]{encodeSettleRequest, decodeSettleRequest, (*settleResults).binaryOffer},
 	}
 	// MethodExtend changes the visibility timeouts of deliveries.
 	MethodExtend = method[ExtendRequest, settleResults]{name: "extend", handle: whileOpen((*Coordinator).extend), once: true, retry: ExtendRequest.retry}
 	// MethodApplyHandles applies the receipt handles of SQS clients.
-	MethodApplyHandles = method[UseRequest, settleResults]{name: "use", handle: whileOpen((*Coordinator).use), once: true, retry: UseRequest.retry}
+	MethodApplyHandles = method[UseRequest, settleResults]{
+		name: "use", handle: whileOpen((*Coordinator).use), once: true, retry: UseRequest.retry,
+		binary: &requestCodec[UseRequest, settleResults]{encodeUseRequest, decodeUseRequest, (*settleResults).binaryOffer},
+	}
 	// MethodCancel ends a poll, or requeues its batch.
 	MethodCancel = method[Batch, struct{}]{name: "cancel", handle: whileOpen((*Coordinator).cancel), once: true}
 	// MethodWithdraw settles one message without a receipt handle. Repeating it has no further effect.

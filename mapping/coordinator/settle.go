@@ -52,6 +52,8 @@ type settleResults struct {
 	Binary bool `json:"binary,omitempty"`
 }
 
+func (r *settleResults) binaryOffer() *bool { return &r.Binary }
+
 // rejection is why a delivery cannot be settled, extended or failed. Other nodes receive the numbers.
 type rejection int
 
