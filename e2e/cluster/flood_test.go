@@ -22,8 +22,11 @@ import (
 const (
 	floodProjects = 15 // the last one floods
 	floodSenders  = 96
-	floodQuota    = 100 // sends per second
-	floodPhase    = 20 * time.Second
+	floodQuota    = 20 // sends per second, which is also the usual rate of that project
+	floodPhase    = 10 * time.Second
+	floodRounds   = 7
+	// inForceAfter is the documented time in which the nodes divide a quota.
+	inForceAfter = 5 * time.Second
 )
 
 // floodRun has one queue with one group in each project.
@@ -34,7 +37,7 @@ type floodRun struct {
 	sent, consumed atomic.Int64 // by the project that floods
 }
 
-// The senders of the flood ignore Retry-After.
+// The senders of the flood ignore Retry-After. In the quiet phases, their project sends at its usual rate.
 func TestARateQuotaContainsAFlood(t *testing.T) {
 	c, err := cluster.Start(t.Context(), cluster.Options{Network: "127.62.0", Projects: floodProjects, Queues: 1, Stored: 1 << 30, Operator: true})
 	r := &floodRun{T: t, c: c}
@@ -43,19 +46,17 @@ func TestARateQuotaContainsAFlood(t *testing.T) {
 	for project := range floodProjects {
 		r.prepare(project)
 	}
-	r.p99OfOthers(floodPhase / 4) // creates the streams and the connections
-	quiet := r.p99OfOthers(floodPhase)
+	r.timeOthers() // creates the streams and the connections
+
+	stopFlood := r.startSenders(floodSenders, 0)
+	defer func() { stopFlood() }()
+	flooded := p99(r.timeOthers())
+	t.Logf("without a quota: %.0f sends/s", float64(r.sent.Load())/floodPhase.Seconds())
 
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
-	for i := range floodSenders {
-		running.Go(func() { r.flood(ctx, i%len(c.Nodes)) })
-	}
-	flooded := r.p99OfOthers(floodPhase)
-	t.Logf("without a quota: %.0f sends/s", float64(r.sent.Load())/floodPhase.Seconds())
-
 	flooder := "/admin/v1/projects/" + c.Projects[floodProjects-1].ID
 	r.check(c.Do(ctx, 0, 0, http.MethodPatch, flooder, fmt.Sprintf(`{"limits":{"requests_per_second":%d}}`, floodQuota), http.StatusOK, nil))
 	limitedAt := time.Now()
@@ -67,16 +68,33 @@ func TestARateQuotaContainsAFlood(t *testing.T) {
 		return fmt.Sprintf("the backlog is %d", backlog), backlog < floodQuota
 	})
 	t.Logf("the consumers received %d messages in %v", r.consumed.Load(), time.Since(limitedAt).Round(time.Millisecond))
-	time.Sleep(time.Until(limitedAt.Add(5 * time.Second))) // the time in which the quota must be in force
 
-	before, began := r.sent.Load(), time.Now()
-	limited := r.p99OfOthers(floodPhase)
-	rate := float64(r.sent.Load()-before) / time.Since(began).Seconds()
-	t.Logf("with a quota of %d: %.1f sends/s; p99 of the others: quiet %v, flooded %v, limited %v", floodQuota, rate, quiet, flooded, limited)
-	if math.Abs(rate-floodQuota) > floodQuota/5 {
-		t.Errorf("the project sent %.1f times a second, want %d within 20%%", rate, floodQuota)
+	// The phases alternate, because the speed of the machine changes. The median counts, because one stall of the machine decides a p99.
+	var quiet, limited []time.Duration
+	for range floodRounds {
+		time.Sleep(time.Until(limitedAt.Add(inForceAfter)))
+		before, began := r.sent.Load(), time.Now()
+		limited = append(limited, p99(r.timeOthers()))
+		rate := float64(r.sent.Load()-before) / time.Since(began).Seconds()
+		t.Logf("with a quota of %d: %.1f sends/s", floodQuota, rate)
+		if math.Abs(rate-floodQuota) > floodQuota/5 {
+			t.Errorf("the rate is not within 20%% of the quota")
+		}
+		stopFlood()
+		stopUsual := r.startSenders(1, time.Second/floodQuota)
+		quiet = append(quiet, p99(r.timeOthers()))
+		stopUsual()
+		stopFlood, limitedAt = r.startSenders(floodSenders, 0), time.Now()
 	}
-	testkit.AtMost(t, "p99 of the other projects", limited, quiet*3/2)
+	t.Logf("p99 of the other projects: quiet %v, flooded %v, limited %v", quiet, flooded, limited)
+	slices.Sort(quiet)
+	slices.Sort(limited)
+	testkit.AtMost(t, "p99 of the other projects", limited[floodRounds/2], quiet[floodRounds/2]*3/2)
+}
+
+func p99(times []time.Duration) time.Duration {
+	slices.Sort(times)
+	return times[len(times)*99/100].Round(10 * time.Microsecond)
 }
 
 func (r *floodRun) check(err error) {
@@ -98,15 +116,15 @@ func (r *floodRun) prepare(project int) {
 
 var floodBody = `{"messages":[{"body":"` + strings.Repeat("x", 1024) + `"}]}`
 
-// p99OfOthers has each of the other projects send ten messages a second.
-func (r *floodRun) p99OfOthers(phase time.Duration) time.Duration {
+// timeOthers has each of the other projects send ten messages a second for one phase.
+func (r *floodRun) timeOthers() []time.Duration {
 	const every = 100 * time.Millisecond
 	var times [floodProjects - 1][]time.Duration
 	var senders sync.WaitGroup
 	began := time.Now()
 	for project := range times {
 		senders.Go(func() {
-			for due := every * time.Duration(project) / floodProjects; due < phase; due += every {
+			for due := every * time.Duration(project) / floodProjects; due < floodPhase; due += every {
 				time.Sleep(time.Until(began.Add(due)))
 				start := time.Now()
 				if err := r.c.Do(r.Context(), project%len(r.c.Nodes), project, http.MethodPost, r.queues[project]+"/messages", floodBody, http.StatusCreated, nil); err != nil {
@@ -118,12 +136,24 @@ func (r *floodRun) p99OfOthers(phase time.Duration) time.Duration {
 		})
 	}
 	senders.Wait()
-	all := slices.Sorted(slices.Values(slices.Concat(times[:]...)))
-	return all[len(all)*99/100].Round(10 * time.Microsecond)
+	return slices.Concat(times[:]...)
 }
 
-func (r *floodRun) flood(ctx context.Context, node int) {
-	for ctx.Err() == nil {
+// startSenders starts senders of the last project, each of which pauses after a response.
+func (r *floodRun) startSenders(n int, pause time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(r.Context())
+	var senders sync.WaitGroup
+	for i := range n {
+		senders.Go(func() { r.send(ctx, i%len(r.c.Nodes), pause) })
+	}
+	return func() {
+		cancel()
+		senders.Wait()
+	}
+}
+
+func (r *floodRun) send(ctx context.Context, node int, pause time.Duration) {
+	for ; ctx.Err() == nil; time.Sleep(pause) {
 		if a, err := r.c.At(node, floodProjects-1).Do(ctx, http.MethodPost, r.queues[floodProjects-1]+"/messages", floodBody); err == nil && a.Status == http.StatusCreated {
 			r.sent.Add(1)
 		}

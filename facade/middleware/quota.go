@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -10,9 +11,12 @@ import (
 )
 
 const (
-	// rejectionDelay is how long the response to a request beyond a rate quota waits. A client that retries at once would otherwise
-	// keep the node as busy with rejections as it was with requests.
-	rejectionDelay = 250 * time.Millisecond
+	// The response to a request beyond a rate quota waits for a time between these two. A client that retries at once would otherwise
+	// keep the node as busy with rejections as it was with requests. The time is random, so that the retries do not arrive together.
+	minRejectionDelay, maxRejectionDelay = 250 * time.Millisecond, 950 * time.Millisecond
+	// That time is added once more for every delayStep responses that are waiting, up to maxDelayFactor times in all. More senders
+	// then cause few more rejections.
+	delayStep, maxDelayFactor = 8, 5
 	// maxDelayedRejections limits the responses of one project and address that wait.
 	maxDelayedRejections = 1024
 )
@@ -57,7 +61,8 @@ func (g *Gate) delayRejection(c *Call) {
 	c.Body, c.Route.Handler = nil, nil
 	if waiting := g.limiters.delayed.of(c.Project.ID); waiting.Enter(c.Info.source) {
 		defer waiting.Leave(c.Info.source)
-		tick.Sleep(c.Context(), rejectionDelay)
+		factor := min(1+waiting.Of(c.Info.source)/delayStep, maxDelayFactor)
+		tick.Sleep(c.Context(), time.Duration(factor)*(minRejectionDelay+rand.N(maxRejectionDelay-minRejectionDelay)))
 	}
 }
 

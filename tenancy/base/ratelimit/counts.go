@@ -33,6 +33,13 @@ func (c *Counts) Enter(source netip.Prefix) bool {
 	return true
 }
 
+// Of returns how many the source has now.
+func (c *Counts) Of(source netip.Prefix) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.held[source]
+}
+
 // Leave undoes a successful Enter.
 func (c *Counts) Leave(source netip.Prefix) {
 	if c.limit == 0 {
