@@ -293,7 +293,7 @@ bench-rabbitmq: tools
 
 .PHONY: bench-java
 bench-java: tools
-	cd e2e && go test -tags compat -run '^$$' -bench SDKs -benchtime 5000x -count 3 ./clients
+	cd e2e && go test -tags compat -run '^$$' -bench SDKs -benchtime 20000x -count 3 ./clients
 
 FACTOR ?= 10
 .PHONY: bench-features

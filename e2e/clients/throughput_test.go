@@ -31,7 +31,7 @@ func BenchmarkSDKs(b *testing.B) {
 		check(b, err)
 		phases := []string{"send", "consume"}
 		for _, phase := range phases {
-			drive(phase, *created.QueueUrl, 5000) // warms the JVM up
+			drive(phase, *created.QueueUrl, 20_000) // warms the JVM up
 		}
 		b.Run(name, func(b *testing.B) {
 			for _, phase := range phases {
