@@ -11,7 +11,7 @@ func TestRunbookHasAnAnchorForEachAlert(t *testing.T) {
 	ServeRunbook(response, nil)
 	page := response.Body.String()
 	for line := range strings.Lines(runbookText) {
-		if alert, ok := strings.CutPrefix(strings.TrimSpace(line), "## "); ok && !strings.Contains(page, `<h2 id="`+strings.ToLower(alert)+`">`) {
+		if alert, ok := strings.CutPrefix(strings.TrimSpace(line), "## "); ok && !strings.Contains(page, `<h2 id="`+strings.ReplaceAll(strings.ToLower(alert), " ", "-")+`">`) {
 			t.Errorf("the page has no place %s", alert)
 		}
 	}

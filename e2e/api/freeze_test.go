@@ -126,7 +126,7 @@ func (f freezeTest) testClients() {
 	f.equal("Retry-After and code in "+body, response.Header.Get("Retry-After") != "" && strings.Contains(body, "DMS.10250006"), true)
 	f.equal("the SQS error", f.try("SendMessage", "QueueUrl", "jobs", "MessageBody", "rejected").Error, "ServiceUnavailable")
 	f.snsFails("ServiceUnavailable", "Publish", "TopicArn", topic, "Message", "rejected")
-	f.equal("the state", strings.TrimSpace(f.body("/state")), `{"frozen":true,"held":false}`)
+	f.contains("the state", f.body("/state"), `"frozen":true,"held":false}`)
 	var shown struct {
 		Frozen bool
 		Usage  struct{ Queues int }
@@ -200,7 +200,7 @@ func (f freezeTest) testHold() {
 	holding := f.backupClient()
 	holding.Hold = true
 	f.check(holding.Restore(f.Context(), folder, saved, f.project))
-	f.awaitText("/state", `{"frozen":false,"held":true}`)
+	f.awaitText("/state", `"frozen":false,"held":true}`)
 	f.awaitMetric("dms_project_held")
 
 	// The hold outlasts a restore without the flag, and is part of a backup.

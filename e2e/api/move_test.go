@@ -78,7 +78,7 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	move(east, west, true, "") // a repeated command changes nothing
 	west.awaitText("/state", `"frozen":true`)
 	move(west, east, false, "")
-	east.awaitText("/state", `{"frozen":false,"held":false}`)
+	east.awaitText("/state", `"frozen":false,"held":false}`)
 	east.rest.Must(200, "GET", "/alarms/"+alarm.ID, "", nil)
 	fill(east.rest, queue, 1)
 	east.awaitRequests("/target", 1)

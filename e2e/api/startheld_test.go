@@ -1,7 +1,6 @@
 package api
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -45,7 +44,7 @@ func TestStartHeld(t *testing.T) {
 	f.equal("requests of the held project", f.requests.String(), "")
 
 	later := newFreezeTest(t, c)
-	f.equal("the state of a later project", strings.TrimSpace(later.body("/state")), `{"frozen":false,"held":false}`)
+	f.contains("the state of a later project", later.body("/state"), `"frozen":false,"held":false}`)
 
 	activate := func() { adminOf(t, c, f.project, f.admin.Token).Must(200, "POST", "/activate", "", nil) }
 	activate()
