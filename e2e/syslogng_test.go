@@ -43,8 +43,11 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 			}
 		}
 	}
-	destination := strings.NewReplacer("https://dms.example.com/v2/PROJECT_ID/queues/QUEUE_ID", manager.Base+queue, "KEY", key.ID, "SECRET", key.Secret).
+	destination := strings.NewReplacer("https://dms.example.com/v2/PROJECT_ID/queues/logs", manager.Base+"/queues/orders", "KEY", key.ID, "SECRET", key.Secret).
 		Replace(manualBlock(t, "log-shippers.md", "destination d_dms"))
+	if !strings.Contains(destination, manager.Base) {
+		t.Fatalf("the manual's URL has changed, so syslog-ng would not call this node:\n%s", destination)
+	}
 	configuration := s.write("syslog-ng.conf", "@version: 3.38\n"+destination+fmt.Sprintf(
 		`log { source { file(%q flags(no-parse) log-iw-size(1000)); }; destination(d_dms); flags(flow-control); };`, file.Name()))
 	log := &testkit.Buffer{}

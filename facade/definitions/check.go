@@ -74,7 +74,7 @@ func looksAlike(stored, given string) bool {
 
 // matchSubscriptions returns the definitions, each bound to the stored subscription that its URL may mean. It adds those to given.
 func matchSubscriptions(topic *queueState, all []Subscription, given map[*domain.Group]string) []Subscription {
-	all = slices.Clone(all) // aliases can share a list
+	all = slices.Clone(all)                   // aliases can share a list
 	visible := make(map[*domain.Group]string) // each URL is parsed once, because every pair is compared
 	for _, g := range topic.groups {
 		if t := g.Routing.Target; t.IsHTTP() {
