@@ -21,7 +21,7 @@ import (
 // syslog-ng, configured as in the manual, follows a file while the quota fills up and the node crashes and restarts.
 func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	t.Parallel()
-	const lines = 10_000
+	const lines, beyondQuota = 10_000, 8000 // about 5,600 lines fill the quota
 	address := porttest.Address(t)
 	c := nodetest.StartNodes(t, 1, func(c *config.Config) { c.API.Listen, c.Tenants.Limits.Stored = address, 1<<20 })
 	manager := c.Manager(t, 0)
@@ -75,14 +75,14 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 			return fmt.Sprintf("%d lines; syslog-ng says:\n%s", len(received), log), len(received) >= count
 		})
 	}
-	write(0, lines/2)
+	write(0, beyondQuota)
 	receive(1)
 	nodetest.WaitWithin(t, time.Minute, "a full quota", func() (string, bool) {
 		return log.String(), strings.Contains(log.String(), "status_code='429'")
 	})
 	setStorageQuota(t, c, 100<<20)
 	c.Crash(t, 0)
-	write(lines/2, lines)
+	write(beyondQuota, lines)
 	nodetest.WaitWithin(t, time.Minute, "a failed request", func() (string, bool) {
 		return log.String(), strings.Contains(log.String(), "error sending HTTP request")
 	})
