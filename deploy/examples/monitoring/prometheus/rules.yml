@@ -148,9 +148,10 @@ groups:
     rules:
       - record: dms:requests:rate5m
         expr: sum by (cluster, job) (rate(http_server_request_duration_seconds_count{job="dms"}[5m]))
+      # DMS.10250006 is the 503 of a frozen project, which the operator intends. In SQS and SNS it has no code of its own, and counts.
       - record: dms:errors:ratio_rate5m
         expr: |
-          (sum by (cluster, job) (rate(http_server_request_duration_seconds_count{job="dms",http_response_status_code=~"5.."}[5m])) or 0 * dms:requests:rate5m)
+          (sum by (cluster, job) (rate(http_server_request_duration_seconds_count{job="dms",http_response_status_code=~"5..",dms_error_code!="DMS.10250006"}[5m])) or 0 * dms:requests:rate5m)
             / (dms:requests:rate5m > 0)
       - record: dms:send_duration_seconds:p99_5m
         expr: histogram_quantile(0.99, sum by (cluster, job, le) (rate(messaging_client_operation_duration_seconds_bucket{job="dms",messaging_operation_name="send"}[5m])))

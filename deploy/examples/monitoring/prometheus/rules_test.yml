@@ -341,6 +341,14 @@ tests:
           - exp_labels: {severity: warning, job: dms, level: group}
             exp_annotations: {summary: 7 group series are not exported, runbook_url: /runbook#dmsseriesdropped}
 
+  - name: the rejections of a frozen project are no errors
+    interval: 1m
+    input_series:
+      - {series: 'http_server_request_duration_seconds_count{job="dms",instance="a",http_response_status_code="200"}', values: '0+90x30'}
+      - {series: 'http_server_request_duration_seconds_count{job="dms",instance="a",http_response_status_code="503",dms_error_code="DMS.10250006"}', values: '0+10x30'}
+    alert_rule_test:
+      - {alertname: DMSErrorRatio, eval_time: 20m}
+
   - name: requests that fail, are refused or are slow
     interval: 1m
     input_series:
