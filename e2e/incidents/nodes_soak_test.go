@@ -18,23 +18,28 @@ import (
 
 // nodeIncident is a problem of nodes or of a whole project. Its twin is the cluster before it.
 type nodeIncident struct {
-	name   string
-	cause  func(t *testing.T, s *site)
-	alerts []string
-	never  []string // would blame the wrong cause
-	repair func(t *testing.T, s *site)
+	name    string
+	prepare func(t *testing.T, s *site) // adds to the healthy twin
+	cause   func(t *testing.T, s *site)
+	alerts  []string
+	never   []string // would blame the wrong cause
+	repair  func(t *testing.T, s *site)
 }
 
 // The incidents affect the whole cluster, so they run one after another. Those without a repair last until the end.
 func TestIncidentsOfNodesWithPrometheus(t *testing.T) {
 	s := startSite(t, func(o *config.Config) {
 		o.Monitoring.SeriesLimit, o.Tenants.Limits.GroupsPerQueue, o.Queues.MaxActive, o.Disk.Limit = 100, 100, 60, 320<<20
+		o.Monitoring.WebhookAllow, o.Limits.StreamsPerSource = o.Targets.Allow, 0
 	})
 	s.startPrometheus(t)
 	traffic := &queue{project: s.tenant(t), t: t, name: "traffic"}
 	runNoConsumer(traffic, false)
 	hook := &queue{project: s.tenant(t), t: t, name: "hook"}
 	failTheWebhook(hook, false)
+	var backups continuousBackup
+	var streams eventStreams
+	var corrupt corruptAlarm
 
 	for _, i := range []nodeIncident{
 		{
@@ -45,6 +50,37 @@ func TestIncidentsOfNodesWithPrometheus(t *testing.T) {
 			name: "two nodes die", cause: crash(1, 2), repair: restart(1, 2),
 			alerts: []string{"DMSNodeDown", "DMSNoQuorum", "DMSNodeNotReady", "DMSNobodyWatches"},
 		},
+		{
+			name: "a project exceeds its rate", prepare: sendWithinTheRate(traffic), cause: limitRate(2), repair: limitRate(0),
+			alerts: []string{"DMSProjectRateLimited"}, never: []string{"DMSRequestsShed", "DMSErrorRatio"},
+		},
+		{
+			name: "a node sheds requests", prepare: streams.fillTheNode, cause: streams.askForMore, repair: streams.close,
+			alerts: []string{"DMSRequestsShed"}, never: []string{"DMSProjectRateLimited"},
+		},
+		{
+			name: "the backup omits a project", cause: backups.follow(0), repair: backups.follow(0, 1),
+			alerts: []string{"DMSBackupMissing"}, never: []string{"DMSBackupOld"},
+		},
+		{
+			name: "the backup stops", prepare: backups.follow(0, 1), cause: backups.stop, repair: backups.follow(0, 1),
+			alerts: []string{"DMSBackupOld"}, never: []string{"DMSBackupMissing"},
+		},
+		{
+			name: "a record is corrupt", prepare: corrupt.create, cause: corrupt.overwrite, repair: corrupt.delete,
+			alerts: []string{"DMSRecordUnreadable", "DMSErrorRatio"},
+		},
+		{name: "a project is frozen", cause: operate("freeze"), repair: operate("unfreeze"), never: []string{"DMSErrorRatio"}},
+		{name: "two nodes rotate their keys", cause: rotateKeysApart, repair: shareKeys, alerts: []string{"DMSKeysDiffer"}},
+		{
+			name: "one disk is slow", prepare: busyFollower(traffic, 2), cause: delayDisks(1100*time.Millisecond, 2), repair: repairDisks,
+			alerts: []string{"DMSDiskSlow", "DMSReplicasBehind", "DMSReplicaLag"},
+		},
+		{
+			name: "all disks are slow", cause: delayDisks(1100*time.Millisecond, 0, 1, 2), repair: repairDisks,
+			alerts: []string{"DMSDiskSlow", "DMSSendsSlow"},
+		},
+		{name: "an alarm's webhook fails", prepare: notifyAWorkingWebhook, cause: exhaustANotification, alerts: []string{"DMSNotificationsGivenUp"}},
 		{name: "the cluster starts held", cause: startHeld(hook), repair: activate(hook), alerts: []string{"DMSProjectsHeld"}},
 		{name: "too many groups", cause: createManyGroups, alerts: []string{"DMSSeriesDropped"}},
 		{name: "too many queues", cause: createManyQueues, alerts: []string{"DMSLogsNearlyUsed"}},
@@ -65,6 +101,14 @@ func (s *site) observeNodes(t *testing.T, i nodeIncident) {
 			check()
 		}
 	}
+	quiet := func() (string, bool) {
+		got := firing(watched)
+		return fmt.Sprint(got), len(got) == 0
+	}
+	if i.prepare != nil {
+		i.prepare(t, s)
+	}
+	await(t, "the alerts of earlier incidents to resolve", quiet)
 	holds(func() {
 		if got := firing(watched); len(got) > 0 {
 			t.Fatalf("%v fire on the healthy cluster", got)
@@ -86,10 +130,7 @@ func (s *site) observeNodes(t *testing.T, i nodeIncident) {
 		return
 	}
 	i.repair(t, s)
-	await(t, "the alerts to resolve", func() (string, bool) {
-		got := firing(watched)
-		return fmt.Sprint(got), len(got) == 0
-	})
+	await(t, "the alerts to resolve", quiet)
 }
 
 func crash(nodes ...int) func(*testing.T, *site) {
@@ -131,6 +172,14 @@ func activate(hook *queue) func(*testing.T, *site) {
 	}
 }
 
+// operate runs an operator's action on the tenant's project.
+func operate(action string) func(*testing.T, *site) {
+	return func(t *testing.T, s *site) {
+		key := s.AccessKey(0)
+		check(t, s.project(t, key, tenancy.Operator).Call(t.Context(), "POST", "/admin/v1/projects/"+string(key.Project)+"/"+action, nil, nil))
+	}
+}
+
 func awaitHealth(t *testing.T, q *queue, want string) {
 	await(t, "the health "+want, func() (string, bool) {
 		h := q.health()
@@ -158,16 +207,15 @@ func createManyQueues(t *testing.T, s *site) {
 
 // One project cannot get a quota as large as the disk limit.
 func fillTheStore(t *testing.T, s *site) {
-	fillQuota(t, s, s.tenant(t))
-	fillQuota(t, s, s.partner(t))
+	fillQuota(t, s.tenant(t))
+	fillQuota(t, s.partner(t))
 }
 
-func fillQuota(t *testing.T, s *site, p project) {
+func fillQuota(t *testing.T, p project) {
 	const quota, messageBytes = 152 << 20, 400 << 10
 	q := &queue{project: p, t: t, name: "large"}
 	q.create()
-	change := api.ProjectChange{Limits: api.LimitsChange{StoredBytes: new(int64(quota))}}
-	check(t, s.project(t, s.AccessKey(0), tenancy.Operator).Call(t.Context(), "PATCH", "/admin/v1/projects/"+string(q.key.Project), change, nil))
+	p.setLimits(t, api.LimitsChange{StoredBytes: new(int64(quota))})
 	body := strings.Repeat("x", messageBytes)
 	for range quota * 93 / 100 / messageBytes {
 		await(t, "a send", func() (string, bool) {

@@ -23,12 +23,16 @@ import (
 // alertPending replaces the time for which the condition of an alert must hold.
 const alertPending = 10 * time.Second
 
-// startPrometheus evaluates the example rules on the site's nodes. Only their waiting times are shorter.
+// startPrometheus evaluates the example rules on the site's nodes. Only their times are shorter.
 func (s *site) startPrometheus(t *testing.T) {
 	rules, err := os.ReadFile("../../deploy/examples/monitoring/prometheus/rules.yml")
 	check(t, err)
 	rules = regexp.MustCompile(`(?m)^( +for:) \w+$`).ReplaceAll(rules, []byte("$1 "+alertPending.String()))
 	rules = regexp.MustCompile(`(_seconds\) >) [69]00\b`).ReplaceAll(rules, fmt.Appendf(nil, "$1 %.0f", threshold.Seconds()))
+	// The windows of rates, and the ages at which a continuous backup counts as running and as stopped, are a tenth as long.
+	rules = regexp.MustCompile(`(rate\(.*)\[5m\]`).ReplaceAll(rules, []byte("$1[30s]"))
+	rules = regexp.MustCompile(`(rate\(.*)\[10m\]`).ReplaceAll(rules, []byte("$1[1m]"))
+	rules = regexp.MustCompile(`(?m)(backup_age_seconds.* [<>] \d\d)0$`).ReplaceAll(rules, []byte("$1"))
 	var targets []string
 	for i := range nodetest.Size {
 		targets = append(targets, s.Config(i).Admin.Listen)
