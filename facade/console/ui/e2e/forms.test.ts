@@ -138,7 +138,7 @@ test('an alarm gets a generated secret, keeps it in an edit, and calls a webhook
   await s.click('Generate');
   await s.confirm('Create');
   const [alarm] = (await w.api<{ alarms: Alarm[] }>('/alarms')).alarms;
-  expect(alarm!.threshold).toBe(1000);
+  expect(alarm).toMatchObject({ name: 'called', threshold: 1000 });
   await s.click('Actions for called');
   await s.role('menuitem', /^Edit/).click();
   await s.shows('Leave empty to keep the current secret.');
