@@ -83,6 +83,22 @@ func TestRejectedSendsUseUpNoLimitOfOtherRequests(t *testing.T) {
 	}
 }
 
+func TestRejectedSendsUseUpNoBytesOfOtherRequests(t *testing.T) {
+	const sendSize, spare = 10_000, 600 // the accepted send fits into the node's limit, but not together with the rejections
+	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
+		o.Projects, o.Limits.BytesPerSecond, o.Now = quotaProjects{o.Projects}, sendSize+spare, testkit.NewClock(time.Unix(1_000_000, 0)).Now
+	})
+	body := `{"messages":[{"body":"` + strings.Repeat("x", sendSize) + `"}]}`
+	for i, want := range []int{201, 429, 429, 429} {
+		if got := s.do("POST", queuePath+"/messages", body); got.status != want {
+			t.Fatalf("send %d: %d %s, want %d", i, got.status, got.body, want)
+		}
+	}
+	if got := s.do("GET", base+"/queues", ""); got.status != 200 {
+		t.Errorf("a request after the rejected sends: %d %s", got.status, got.body)
+	}
+}
+
 func TestProjectByteRateIsLimited(t *testing.T) {
 	s, clock := limited(t, populated(), middleware.Limits{BytesPerSecond: 1000})
 	body := `{"messages":[{"body":"` + strings.Repeat("x", 10_000) + `"}]}`

@@ -135,8 +135,12 @@ func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
 		g.limiters.verified.record(info.source, info.credential, true)
 	}
 	if info.member {
-		g.limiters.projects.Charge(info.project, info.received+sent, g.deps.Now())
 		g.countTraffic(info, status)
+	}
+	// The project's consumers share the node's limit, so a request beyond a rate quota must not use it up. SQS and SNS have read
+	// the body of such a request already.
+	if info.member && !info.rateLimited {
+		g.limiters.projects.Charge(info.project, info.received+sent, g.deps.Now())
 	}
 }
 
