@@ -137,7 +137,7 @@ func (q *queue) event(role tenancy.Role) api.GroupStats {
 	return api.GroupStats{}
 }
 
-// consumeWithPoison lets the queue's first message time out for ever, or only once, while the others succeed.
+// consumeWithPoison lets the queue's first message time out at every delivery, or only at the first, while the others succeed.
 func consumeWithPoison(q *queue, forEver bool) {
 	check(q.t, q.send(q.t.Context(), "poison"))
 	q.produce()

@@ -14,8 +14,8 @@ const (
 	// The response to a request beyond a rate quota waits for a time between these two. A client that retries at once would otherwise
 	// keep the node as busy with rejections as it was with requests. The time is random, so that the retries do not arrive together.
 	minRejectionDelay, maxRejectionDelay = 250 * time.Millisecond, 950 * time.Millisecond
-	// That time is added once more for every delayStep responses that are waiting, up to maxDelayFactor times in all. More senders
-	// then cause few more rejections.
+	// The time is multiplied by a factor. It starts at 1, grows by 1 for every delayStep responses that are waiting, and ends at
+	// maxDelayFactor. Twice as many senders therefore cause much less than twice as many rejections.
 	delayStep, maxDelayFactor = 8, 5
 	// maxDelayedRejections limits the responses of one project and address that wait.
 	maxDelayedRejections = 1024
