@@ -71,6 +71,8 @@ var gateCalls = []gateCall{
 	{"updateGroup", 403, "group_id=$forwarding", `{"target":{"queue_id":"$mine"}}`},
 	{"updateGroup", 403, "group_id=$forwarding", `{"delivery":{"paused":false}}`},
 	{"moveGroup", 403, "group_id=$forwarding", `{"to":"begin"}`},
+	{"redriveDeadLetters", 403, "", `{"group_id":"$workers","target":"other","queue_id":"$mine"}`},
+	{"redriveDeadLetters", 403, "", `{"target":"other","queue_id":"$mine"}`},
 	{"redriveDeadLetters", 403, "", `{"group_id":"$forwarding","target":"group"}`},
 	{"redriveDeadLetters", 403, "", `{"group_id":"$forwarding","target":"other","queue_id":"$mine"}`},
 	{"deadLetterMessage", 403, "", `{}`},

@@ -185,14 +185,13 @@ func (s *Service) ownFailures(c *middleware.Call, holders []domain.DeadLetterQue
 	return parts, nil
 }
 
-// CheckRedriveOf returns an error unless the caller may redrive the dead letters of a group with a target in this way.
+// CheckRedriveOf returns an error unless the caller may redrive the dead letters of a group in this way.
 func CheckRedriveOf(c *middleware.Call, g domain.Group, to domain.Target) error {
 	switch {
-	case g.Routing.Target != nil && to == domain.ToGroup:
+	case to == domain.ToOther: // the caller may be able to read the other queue
+		return c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a redrive to another queue")
+	case to == domain.ToGroup && g.Routing.Target != nil:
 		return c.CheckRouting(c.Queue.Queue, g.Routing)
-	case g.Routing.Target != nil && to == domain.ToOther:
-		// No consumer has failed these messages: deleting the target queue dead-letters all of them.
-		return c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
 	}
 	return nil
 }
