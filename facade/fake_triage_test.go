@@ -53,7 +53,7 @@ func (f fakeSQS) CurrentSQSQueue(ctx context.Context, ref domain.QueueRef) (doma
 	return f.SQSQueue(ctx, ref)
 }
 
-func (fakeSQS) Policy(context.Context, domain.QueueRef, bool) (*policy.Policy, error) {
+func (fakeSQS) Policy(context.Context, domain.QueueRef, policy.Freshness) (*policy.Policy, error) {
 	return nil, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -91,7 +92,7 @@ func TestOnlyColdSendsReportAWait(t *testing.T) {
 		return waited.Load()
 	}
 	checkPolicy := func(ctx context.Context) error {
-		_, err := nodes[1].Policy(ctx, queue, false)
+		_, err := nodes[1].Policy(ctx, queue, policy.LastKnown)
 		return err
 	}
 	send := func(ctx context.Context) error {

@@ -201,17 +201,14 @@ func (s *session) readQueue(ctx context.Context, ref domain.QueueRef) (
 	return found, q, r, state, nil
 }
 
-// Policy returns the access policy of a queue or topic, or nil if none is enforced. Unless current is set, it may be cached.
-func (b *Broker) Policy(ctx context.Context, ref domain.QueueRef, current bool) (*policy.Policy, error) {
+// Policy returns the access policy of a queue or topic, or nil if none is enforced.
+func (b *Broker) Policy(ctx context.Context, ref domain.QueueRef, wanted policy.Freshness) (*policy.Policy, error) {
 	return inSession(ctx, b.readingSession, ref.Project, func(s *session) (*policy.Policy, error) {
 		q, err := s.knownQueue(ctx, ref.Queue)
 		if err != nil {
 			return nil, err
 		}
-		if current {
-			return s.store.CurrentPolicy(ctx, q)
-		}
-		return s.store.Policy(ctx, q)
+		return s.store.Policy(ctx, q, wanted)
 	})
 }
 

@@ -73,7 +73,7 @@ func (s *session) admits(ctx context.Context, id domain.QueueID, r *policy.Reque
 	if err != nil {
 		return false, err
 	}
-	if _, d, err := s.store.Decide(ctx, q, r); err != nil || d.Allowed || !orSubscribed {
+	if _, d, err := s.store.Decide(ctx, q, r, policy.Notified); err != nil || d.Allowed || !orSubscribed {
 		return d.Allowed, err
 	}
 	record, err := s.store.FreshRecord(ctx, q)

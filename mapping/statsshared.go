@@ -15,7 +15,7 @@ func (f *statsCollector) addSharing(ctx context.Context, q *store.Queue, r *sche
 	if len(r.SharedTopics) == 0 && !r.DeliversToOtherProjects() {
 		return nil
 	}
-	p, err := f.s.store.Policy(ctx, q)
+	p, err := f.s.store.Policy(ctx, q, policy.LastKnown)
 	if err != nil {
 		return err
 	}

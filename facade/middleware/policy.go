@@ -117,8 +117,9 @@ func (c *Call) enforce(queue domain.QueueID, action policy.Action, describe func
 	if c.Shared() && queue == c.Queue.Queue {
 		return c.enforceShared(action, describe)
 	}
-	for current := false; ; current = true {
-		p, err := c.gate.deps.Broker.Policy(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue}, current)
+	for wanted := policy.ForOwner(action); ; wanted = policy.Confirmed {
+		p, err := c.gate.deps.Broker.Policy(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue}, wanted)
+		current := wanted == policy.Confirmed
 		switch {
 		case err == nil && !p.MayDeny(action):
 			return nil
@@ -158,7 +159,7 @@ func (c *Call) Denied(p *policy.Policy, queue domain.QueueID, action policy.Acti
 
 // policyAllows is Enforce for omitting parts of a response. It counts no denial.
 func (c *Call) policyAllows(queue domain.QueueID, action policy.Action) bool {
-	p, err := c.gate.deps.Broker.Policy(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue}, false)
+	p, err := c.gate.deps.Broker.Policy(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue}, policy.ForOwner(action))
 	return err == nil && !c.Denied(p, queue, action)
 }
 

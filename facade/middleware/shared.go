@@ -62,8 +62,8 @@ func (c *Call) enforceShared(action policy.Action, describe func(*policy.Request
 	if describe != nil {
 		describe(&r)
 	}
-	for _, current := range []bool{false, true} {
-		if p, err := c.gate.deps.Broker.Policy(c.Context(), c.Queue, current); err != nil || p.Evaluate(&r).Allowed {
+	for _, wanted := range []policy.Freshness{policy.Notified, policy.Confirmed} {
+		if p, err := c.gate.deps.Broker.Policy(c.Context(), c.Queue, wanted); err != nil || p.Evaluate(&r).Allowed {
 			return err
 		}
 	}

@@ -49,8 +49,8 @@ type Queues interface {
 	ForgetSharedTopic(ctx context.Context, queue domain.QueueRef, arn string) error
 	// CancelSharedMessage is CancelMessage for a message that the account of another project has sent.
 	CancelSharedMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID, sender string) error
-	// Policy returns the access policy of a queue or topic, or nil if none is enforced. Unless current is set, it may be cached.
-	Policy(ctx context.Context, ref domain.QueueRef, current bool) (*policy.Policy, error)
+	// Policy returns the access policy of a queue or topic, or nil if none is enforced.
+	Policy(context.Context, domain.QueueRef, policy.Freshness) (*policy.Policy, error)
 
 	UpdateQueue(context.Context, domain.QueueRef, domain.QueueChange) (domain.Queue, error)
 	// ChangeSQS updates the attributes with a function, which receives the stored attributes and may be called several times.

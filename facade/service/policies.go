@@ -45,7 +45,7 @@ func (s *Service) ListedPolicy(c *middleware.Call, q domain.Queue) *policy.Polic
 	if source.Text == "" || !s.enforcesPolicies() {
 		return nil
 	}
-	if p, err := s.Broker.Policy(c.Context(), q.Ref, false); err == nil && p != nil && p.Source == source {
+	if p, err := s.Broker.Policy(c.Context(), q.Ref, policy.LastKnown); err == nil && p != nil && p.Source == source {
 		return p
 	}
 	return policy.Compile(source)

@@ -108,7 +108,7 @@ func (s *Service) revoked(ctx context.Context, g domain.Group) (bool, error) {
 	if g.Routing.Target.Subscriber == "" {
 		return false, nil
 	}
-	p, err := s.Broker.Policy(ctx, g.Ref.QueueRef, false)
+	p, err := s.Broker.Policy(ctx, g.Ref.QueueRef, policy.LastKnown)
 	return p.Suspends(g.Routing.Target, s.Now()), err
 }
 

@@ -12,13 +12,13 @@ import (
 
 // denial returns why the policy of q denies an action to the target, or "". It confirms a denial with the current policy.
 func (t *QueueTarget) denial(ctx context.Context, q *store.Queue, action policy.Action, count int) (string, error) {
-	p, err := t.Project.Policy(ctx, q)
+	p, err := t.Project.Policy(ctx, q, policy.ForOwner(action))
 	if err != nil || !p.MayDeny(action) {
 		return "", err
 	}
 	r := policy.Delivery(p.Account, t.Source.Name, time.Now())
 	r.Action = action
-	p, d, err := t.Project.Decide(ctx, q, &r)
+	p, d, err := t.Project.Decide(ctx, q, &r, policy.ForOwner(action))
 	if err != nil || d.Allowed {
 		return "", err
 	}

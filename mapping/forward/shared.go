@@ -72,7 +72,7 @@ func (t *QueueTarget) checkSubscriber(ctx context.Context, target *domain.GroupT
 	if err != nil {
 		return "", err
 	}
-	p, d, err := t.Project.Decide(ctx, t.Source, &r)
+	p, d, err := t.Project.Decide(ctx, t.Source, &r, policy.Notified)
 	switch {
 	case err != nil || d.Allowed:
 		return "", err

@@ -21,14 +21,22 @@ type cachedPolicy struct {
 	compiled *policy.Policy // nil until it is needed
 }
 
-// Policy returns the access policy of a queue, or nil if it has none or policies are not enforced. It does no I/O unless the queue's
-// record has changed; see refreshSettings.
-func (s *Project) Policy(ctx context.Context, q *Queue) (*policy.Policy, error) {
+// Policy returns the access policy of a queue, or nil if it has none or policies are not enforced.
+func (s *Project) Policy(ctx context.Context, q *Queue, wanted policy.Freshness) (*policy.Policy, error) {
+	if wanted == policy.Confirmed {
+		if err := s.confirmSettings(ctx, q); err != nil {
+			return nil, err
+		}
+	}
 	if s.Host.AccountOf == nil {
 		return nil, nil
 	}
 	s.watch.check(ctx)
-	if err := s.refreshSettings(ctx, q); err != nil {
+	refresh := s.requireSettings
+	if wanted == policy.LastKnown {
+		refresh = s.refreshSettings
+	}
+	if err := refresh(ctx, q); err != nil {
 		return nil, err
 	}
 	if cached := q.cachedPolicy(); cached.compiled != nil || cached.source.Text == "" {
@@ -50,8 +58,8 @@ func (s *Project) Policy(ctx context.Context, q *Queue) (*policy.Policy, error) 
 	return cached.compiled, nil
 }
 
-// CurrentPolicy is Policy with the record and the queue confirmed within confirmEvery. Denied requests share that, to spare JetStream.
-func (s *Project) CurrentPolicy(ctx context.Context, q *Queue) (*policy.Policy, error) {
+// confirmSettings confirms the queue and its record, unless that was done within confirmEvery. Denied requests share it, to spare JetStream.
+func (s *Project) confirmSettings(ctx context.Context, q *Queue) error {
 	q.mu.Lock()
 	if last := q.confirmation; last == nil || !last.ended.IsZero() && time.Since(last.started) >= confirmEvery {
 		q.confirmation = s.startRead(q, func(ctx context.Context) error {
@@ -66,24 +74,21 @@ func (s *Project) CurrentPolicy(ctx context.Context, q *Queue) (*policy.Policy, 
 	q.mu.Unlock()
 	select {
 	case <-r.done:
+		return r.err
 	case <-ctx.Done():
-		return nil, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
+		return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 	case <-s.Base.Done():
-		return nil, errcode.Wrap(errcode.Unavailable, context.Cause(s.Base))
+		return errcode.Wrap(errcode.Unavailable, context.Cause(s.Base))
 	}
-	if r.err != nil {
-		return nil, r.err
-	}
-	return s.Policy(ctx, q)
 }
 
 // Decide evaluates a request with the cached policy of a queue, and confirms a denial with the current one.
-func (s *Project) Decide(ctx context.Context, q *Queue, r *policy.Request) (*policy.Policy, policy.Decision, error) {
-	p, err := s.Policy(ctx, q)
+func (s *Project) Decide(ctx context.Context, q *Queue, r *policy.Request, wanted policy.Freshness) (*policy.Policy, policy.Decision, error) {
+	p, err := s.Policy(ctx, q, wanted)
 	if d := p.Evaluate(r); err == nil && d.Allowed {
 		return p, d, nil
 	}
-	if p, err = s.CurrentPolicy(ctx, q); err != nil {
+	if p, err = s.Policy(ctx, q, policy.Confirmed); err != nil {
 		return nil, policy.Decision{}, err
 	}
 	return p, p.Evaluate(r), nil

@@ -47,37 +47,53 @@ func isOutage(err error) bool { return Has(err, errcode.Unavailable) || jsclient
 // refreshSettings updates the settings cached in q if its record was invalidated. It keeps the last known ones while the record
 // cannot be read in time, so that sends do not depend on the stream of records. It fails then only if it knows none.
 func (s *Project) refreshSettings(ctx context.Context, q *Queue) error {
+	_, err := s.tryRefresh(ctx, q)
+	return err
+}
+
+// requireSettings is refreshSettings, but waits for the record instead of keeping the last known settings.
+func (s *Project) requireSettings(ctx context.Context, q *Queue) error {
+	stale, err := s.tryRefresh(ctx, q)
+	if stale {
+		domain.NotifyStreamWait(ctx)
+		_, err = s.FreshRecord(ctx, q)
+	}
+	return err
+}
+
+// tryRefresh implements refreshSettings, and reports whether it has kept the last known settings.
+func (s *Project) tryRefresh(ctx context.Context, q *Queue) (stale bool, _ error) {
 	q.mu.Lock()
 	wanted, known, current := q.version, q.wasRead, q.readVersion == q.version
 	q.mu.Unlock()
 	if !known {
 		domain.NotifyStreamWait(ctx)
 		_, err := s.FreshRecord(ctx, q)
-		return err
+		return false, err
 	}
 	for !current { // a read that began before the invalidation needs a second one
 		r, wait := s.reread(q)
 		if wait <= 0 {
-			return nil
+			return true, nil
 		}
 		domain.NotifyStreamWait(ctx)
 		select {
 		case <-r.done:
 		case <-time.After(wait):
-			return nil
+			return true, nil
 		case <-ctx.Done():
-			return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
+			return false, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 		}
 		if isOutage(r.err) {
-			return nil
+			return true, nil
 		} else if r.err != nil {
-			return r.err
+			return false, r.err
 		}
 		q.mu.Lock()
 		current = q.readVersion >= wanted
 		q.mu.Unlock()
 	}
-	return nil
+	return false, nil
 }
 
 // MaxBytes returns the queue's limit, or 0 if it has none.
