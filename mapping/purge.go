@@ -100,51 +100,70 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 			return 0, err
 		}
 	}
-	stream, filter := schema.StreamName(ref.Queue), ""
-	letters := int64(0)
-	switch p.Source {
-	case domain.InDelay:
-		stream, filter = schema.DelayStream, schema.DelayFilter(ref.Queue)
-	case domain.InDead:
-		stream, filter = schema.DeadStream, schema.DeadQueueFilter(ref.Queue)
-		if p.Group != "" {
-			if _, err := s.store.Group(ctx, q, p.Group); err != nil {
-				return 0, err
-			}
-			filter = schema.DeadFilter(domain.GroupRef{QueueRef: ref, Group: p.Group})
-		}
-		if letters, err = s.countDeadLetters(ctx, q, p.Group); err != nil {
-			return 0, store.ToError(err)
-		}
-	}
 	var n int64
 	var last uint64
-	if p.Source == domain.InQueue {
+	switch p.Source {
+	case domain.InDelay:
+		return s.purgeDelayed(ctx, q, p.DryRun)
+	case domain.InDead:
+		n, last, err = s.purgeDead(ctx, q, p)
+		if jsclient.NoStream(err) { // the stream was never created
+			return 0, nil
+		}
+	default:
 		n, last, err = s.purgeQueue(ctx, q, p.DryRun)
-	} else {
-		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
-	}
-	if jsclient.NoStream(err) && stream != schema.StreamName(ref.Queue) {
-		return 0, nil // the stream was never created, so there is nothing to purge
-	}
-	if p.Source == domain.InDead {
-		n = min(n, letters) // exclude acknowledged dead letters, which the stream also holds
 	}
 	if err != nil || p.DryRun {
 		return n, store.ToError(err)
 	}
-	if p.Source == domain.InDelay {
-		_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last})
-		if err == nil {
-			err = s.store.Tags.ForgetDelayedTags(ctx, q)
-		}
-		return n, err
-	}
 	if err := s.skipPurged(ctx, q, p, last); err != nil {
-		// The messages are removed, but a replica that is behind may still return some of them.
-		s.store.Log.LogAttrs(ctx, slog.LevelWarn, "failed to notify the queue coordinator of a purge; purged messages may still be delivered", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
+		s.store.Log.LogAttrs(ctx, slog.LevelWarn, "failed to notify the queue coordinator of a purge", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
+		return n, errPurgeIncomplete
 	}
 	return n, nil
+}
+
+var errPurgeIncomplete = errcode.Errorf(errcode.Unavailable, "the purge is incomplete, and some of its messages may still be delivered; repeat it")
+
+// purgeDead removes the dead letters of one group or of all, and returns their number and the stream's last sequence.
+func (s *session) purgeDead(ctx context.Context, q *store.Queue, p domain.Purge) (n int64, last uint64, err error) {
+	filter := schema.DeadQueueFilter(q.Ref.Queue)
+	if p.Group != "" {
+		if _, err := s.store.Group(ctx, q, p.Group); err != nil {
+			return 0, 0, err
+		}
+		filter = schema.DeadFilter(domain.GroupRef{QueueRef: q.Ref, Group: p.Group})
+	}
+	letters, err := s.countDeadLetters(ctx, q, p.Group)
+	if err != nil {
+		return 0, 0, store.ToError(err)
+	}
+	n, last, err = s.purgeUpTo(ctx, schema.DeadStream, filter, p.DryRun)
+	return min(n, letters), last, err // the stream also holds acknowledged dead letters
+}
+
+// purgeDelayed removes a queue's delayed messages. It holds their mover meanwhile, so each message is either counted or delivered.
+func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool) (int64, error) {
+	filter := schema.DelayFilter(q.Ref.Queue)
+	n, last, err := s.purgeUpTo(ctx, schema.DelayStream, filter, true)
+	if jsclient.NoStream(err) { // the stream was never created
+		return 0, nil
+	}
+	if err != nil || dryRun {
+		return n, store.ToError(err)
+	}
+	if n > 0 {
+		if _, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: true}); err == nil {
+			n, last, err = s.purgeUpTo(ctx, schema.DelayStream, filter, false)
+		}
+		if err != nil { // the hold expires
+			return 0, store.ToError(err)
+		}
+	}
+	if _, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last}); err != nil {
+		return n, err
+	}
+	return n, s.store.Tags.ForgetDelayedTags(ctx, q)
 }
 
 // purgeSelected removes the selected dead letters that are not in flight. Like a redrive, it pauses their delivery meanwhile.
@@ -253,7 +272,9 @@ func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge
 	for _, g := range r.Groups {
 		if p.Group == "" || p.Group == g.ID {
 			_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
-			failed = errors.Join(failed, err)
+			if !store.Has(err, errcode.GroupNotFound) { // a deleted group receives nothing
+				failed = errors.Join(failed, err)
+			}
 		}
 	}
 	return failed

@@ -20,10 +20,22 @@ func (c *Coordinator) newMover() *delay.Mover {
 	})
 }
 
-// delay activates the mover, and responds once the journal shows that the queue has pending work.
+// delay activates the mover, and responds once the journal shows that the queue has pending work. A purge also waits for the batch
+// that is being moved.
 func (c *Coordinator) delay(n delay.Notice, respond func(struct{}, error)) {
 	c.mover.Notify(c.base, n)
-	c.whenJournaled(func(err error) { respond(struct{}{}, err) })
+	c.whenJournaled(func(err error) {
+		if err != nil || !n.Hold && !n.Purged {
+			respond(struct{}{}, err)
+			return
+		}
+		c.spawn(func() {
+			if c.mover.AwaitBatch(c.base) != nil {
+				err = peer.ErrElsewhere
+			}
+			respond(struct{}{}, err)
+		})
+	})
 }
 
 // HasDelayed reports whether the queue may have messages that were sent with a delay.

@@ -2,6 +2,7 @@ package delay
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -45,13 +46,21 @@ type Notice struct {
 	Due      int64  `json:"due,omitempty"`       // when the first stored message is due, Unix milliseconds
 	Purged   bool   `json:"purged,omitempty"`    // all delayed messages were purged
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the last purged sequence; a lagging replica still returns those messages
+	// Hold precedes a purge. The mover starts no batch until it gets Purged, or for holdLimit.
+	Hold bool `json:"hold,omitempty"`
 }
+
+// holdLimit is how long due messages wait for a purge whose node has failed.
+const holdLimit = 30 * time.Second
+
+var errPurging = errors.New("the queue's delayed messages are being purged")
 
 // A Mover publishes one queue's delayed messages when they become due. It publishes before it deletes, under the message's
 // own ID, so a retry within the deduplication window stores nothing twice. Its goroutine runs only while it is Active.
 type Mover struct {
 	config Config
 	wake   chan struct{}
+	moving chan struct{} // holds a value while a batch is being moved
 
 	// mu guards the fields below. Callers of Notify and Active may hold their own locks: only Config.Spawn runs under mu.
 	mu          sync.Mutex
@@ -60,9 +69,40 @@ type Mover struct {
 	activeUntil time.Time // announced messages may arrive until then
 	purged      bool      // the timetable must be discarded
 	purgedTo    uint64
+	heldUntil   time.Time // see Notice.Hold
 }
 
-func NewMover(c Config) *Mover { return &Mover{config: c, wake: make(chan struct{}, 1)} }
+func NewMover(c Config) *Mover {
+	m := &Mover{config: c, wake: make(chan struct{}, 1), moving: make(chan struct{}, 1)}
+	m.config.Transfer = func(ctx context.Context, move func() error) error {
+		return c.transfer(ctx, func() error { return m.unlessPurging(move) })
+	}
+	return m
+}
+
+// unlessPurging moves one batch, unless a purge may remove its messages, or has removed them since the timetable read them.
+func (m *Mover) unlessPurging(move func() error) error {
+	m.moving <- struct{}{}
+	defer func() { <-m.moving }()
+	m.mu.Lock()
+	purging := m.purged || time.Now().Before(m.heldUntil)
+	m.mu.Unlock()
+	if purging {
+		return errPurging
+	}
+	return move()
+}
+
+// AwaitBatch waits for the batch that is being moved. After a notice about a purge, no earlier message enters the queue from then on.
+func (m *Mover) AwaitBatch(ctx context.Context) error {
+	select {
+	case m.moving <- struct{}{}:
+		<-m.moving
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
 
 // Active reports whether the queue may have delayed messages.
 func (m *Mover) Active() bool {
@@ -80,10 +120,15 @@ func (m *Mover) Notify(ctx context.Context, n Notice) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.purged = m.purged || n.Purged
+	switch {
+	case n.Hold:
+		m.heldUntil = time.Now().Add(holdLimit)
+	case n.Purged:
+		m.purged, m.heldUntil = true, time.Time{}
+	}
 	m.purgedTo = max(m.purgedTo, n.PurgedTo)
 	m.activeUntil = time.Now().Add(arrivalWindow)
-	if n != (Notice{}) || !m.active { // a scan costs several requests to all NATS servers
+	if n.Due != 0 || n.Purged || !m.active { // a scan costs several requests to all NATS servers
 		m.scanFrom(ctx, from)
 	}
 }
@@ -140,7 +185,9 @@ func (m *Mover) run(ctx context.Context) {
 		m.applyNotices(&t)
 		next, err := t.move(ctx)
 		t.charge()
-		if err != nil {
+		if errors.Is(err, errPurging) { // the purge's last notice ends the wait early
+			next = time.Now().Add(time.Second)
+		} else if err != nil {
 			if ctx.Err() != nil {
 				return
 			}

@@ -3,6 +3,7 @@ package delay
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"regexp"
@@ -109,8 +110,11 @@ func (s *memoryStorage) Remove(_ context.Context, _ string, seqs []uint64) error
 	return nil
 }
 
-func (s *memoryStorage) Purge(context.Context, string, string, uint64) error {
-	return errors.New("no test here fills a bucket")
+func (s *memoryStorage) Purge(_ context.Context, _, subject string, before uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.delayed = slices.DeleteFunc(s.delayed, func(m jsclient.Message) bool { return m.Subject == subject && m.Seq < before })
+	return nil
 }
 
 type discardWarnings struct{}
@@ -246,6 +250,58 @@ func TestOnlyUrgentNoticesTriggerScan(t *testing.T) {
 			m.awaitDue(t.Context(), begin.Add(time.Minute))
 			if got := time.Since(begin); got != c.wantWait {
 				t.Errorf("%s: the scan starts after %v, want %v", name, got, c.wantWait)
+			}
+		})
+	}
+}
+
+// The mover has read the messages before the purge, and is in the middle of their batches.
+func TestPurgeStopsTheMoverBetweenBatches(t *testing.T) {
+	for name, c := range map[string]struct {
+		notices   []Notice
+		wantMoved int // a minute later
+	}{
+		"purge":                {[]Notice{{Hold: true}, {Purged: true, PurgedTo: 3 * batchSize}}, 0},
+		"purge after failover": {[]Notice{{Purged: true, PurgedTo: 3 * batchSize}}, 0},
+		"abandoned purge":      {[]Notice{{Hold: true}}, 3 * batchSize},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			m, s := newTestMover()
+			proceed := make(chan struct{})
+			m.config.OnStored = func(domain.QueueID, store.Results) { <-proceed }
+			var due Notice
+			for i := range 3 * batchSize {
+				due = s.add(fmt.Sprint(i), time.Second)
+			}
+			m.Notify(ctx, due)
+			time.Sleep(2 * time.Second)
+			m.Notify(ctx, c.notices[0])
+			short, stop := context.WithTimeout(ctx, time.Second)
+			defer stop()
+			if m.AwaitBatch(short) == nil {
+				t.Errorf("%s: the purge does not wait for the running batch", name)
+			}
+			close(proceed)
+			if err := m.AwaitBatch(ctx); err != nil {
+				t.Fatal(err)
+			}
+			moved := func() int {
+				synctest.Wait()
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				return len(s.moved)
+			}
+			first := moved()
+			time.Sleep(holdLimit / 2)
+			if got := moved(); first == 0 || first > batchSize || got != first {
+				t.Errorf("%s: %d messages were moved before the notice and %d after it, want one batch", name, first, got)
+			}
+			m.Notify(ctx, c.notices[len(c.notices)-1])
+			time.Sleep(time.Minute)
+			if got, want := moved(), max(first, c.wantMoved); got != want {
+				t.Errorf("%s: %d messages were moved in the end, want %d", name, got, want)
 			}
 		})
 	}
