@@ -174,7 +174,7 @@ func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRe
 	}
 	*repeated += out.Repeated
 	for i, e := range run {
-		e.err = out.Rejected[i].Error()
+		e.err = out.Err(i)
 	}
 	if each {
 		return 0, nil
@@ -273,7 +273,7 @@ func (s *session) extend(ctx context.Context, q *store.Queue, ref domain.GroupRe
 		return err
 	}
 	for i, e := range all {
-		e.err = out.Rejected[i].Error()
+		e.err = out.Err(i)
 	}
 	return firstRejection(all)
 }

@@ -197,7 +197,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 			repeated += out.Repeated
 			for i, e := range run {
 				if e.err = store.ToError(err); err == nil {
-					e.err = out.Rejected[i].Error()
+					e.err = out.Err(i)
 				}
 			}
 			b.recordUses(ctx, validEntries(run, nil), uses)

@@ -66,6 +66,9 @@ func Call[Q, A any](ctx context.Context, m *Manager, q *store.Queue, op method[Q
 		}
 		switch {
 		case err == nil:
+			if settled, ok := any(&result).(*settleResults); ok {
+				settled.Retried = mayBeApplied
+			}
 			return result, nil
 		case errors.Is(err, tenancy.ErrFrozen), m.Store.Base.Err() != nil && m.frozen():
 			return result, ErrFrozen

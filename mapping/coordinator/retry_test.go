@@ -10,6 +10,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
@@ -138,6 +140,27 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 	}
 	if len(lose) > 0 {
 		t.Error("nothing was lost")
+	}
+}
+
+// A seek or a skip can hide from a coordinator that the first attempt was applied, so a retry's rejection must not be final.
+func TestRejectionOfARetryIsNotFinal(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "1")
+	got := a.consume(t, 1, 5*time.Second)
+	if _, err := Call(t.Context(), a.Manager, a.q, MethodMove, MoveRequest{Group: a.group, Kind: domain.Live, Seq: 1}); err != nil {
+		t.Fatal(err)
+	}
+	lose := dropNext(t, a)
+	lose <- "request"
+	for _, want := range []errcode.Code{errcode.Unavailable, errcode.HandleInvalid} {
+		out, err := Call(t.Context(), b.Manager, b.q, MethodSettle, SettleRequest{Group: b.group, Kind: domain.Live, All: []Delivery{
+			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli(), Success: true},
+		}})
+		if err != nil || !store.Has(out.Err(0), want) {
+			t.Fatalf("the result is %+v, %v; want the code %v", out, err, want)
+		}
 	}
 }
 

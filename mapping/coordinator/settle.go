@@ -50,6 +50,17 @@ type settleResults struct {
 	Repeated int `json:"repeated,omitempty"`
 	// Binary is set only between nodes. It offers to accept the binary encoding of further requests.
 	Binary bool `json:"binary,omitempty"`
+	// Retried is set by Call if it has repeated the request, and an earlier attempt may have been applied.
+	Retried bool `json:"-"`
+}
+
+// Err returns the client's error for delivery i, or nil if it was accepted. A coordinator may reject a delivery because an earlier
+// attempt has settled it, so after a retry only the client's next request gets a final error.
+func (r *settleResults) Err(i int) error {
+	if r.Retried && r.Rejected[i] != accepted && r.Rejected[i] != inFlightTooLong {
+		return errMayBeApplied
+	}
+	return r.Rejected[i].Error()
 }
 
 func (r *settleResults) binaryOffer() *bool { return &r.Binary }
@@ -92,6 +103,8 @@ var (
 	errAlreadyFailed = errcode.Errorf(errcode.HandleInvalid, "the handler has already been used to fail or release the message")
 	errHandleEnded   = errcode.Errorf(errcode.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
 )
+
+var errMayBeApplied = errcode.Errorf(errcode.Unavailable, "the request was interrupted, and may have been applied; send it again")
 
 // errHandleReset rejects a receipt handle from before a seek.
 var errHandleReset = errcode.Errorf(errcode.HandleInvalid, "the consumer group's position was reset after the message was delivered")
