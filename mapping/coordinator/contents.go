@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -45,24 +46,32 @@ func (c *Coordinator) getRetained(r retainedRequest, respond func(retainedRespon
 		c.spawn(c.startRemoving)
 	}
 	c.stopIfFenced()
-	response := retainedResponse{RetainedRange: c.space.retained}
-	if r.WantSettled {
-		response.Settled = c.settledByAllGroups()
+	if !r.WantSettled {
+		c.respondRetained(nil, respond)
+	} else if record := c.Queue.CachedRecord(); record != nil {
+		c.respondRetained(record, respond)
+	} else { // without the groups, nothing would seem settled, and a send would be rejected
+		c.spawn(func() {
+			record, err := c.store.FreshRecord(c.base, c.Queue)
+			c.locked(func() {
+				if err = cmp.Or(c.endedBy, err); err != nil {
+					respond(retainedResponse{}, err)
+				} else {
+					c.respondRetained(record, respond)
+				}
+			})
+		})
 	}
-	c.whenJournaled(func(err error) { respond(response, err) })
 }
 
-// settledByAllGroups returns the messages that every group of the queue has settled. If the queue's record is not cached, it returns none
-// and reads the record for the next call. The caller holds Coordinator.mu.
-func (c *Coordinator) settledByAllGroups() groupstate.SeqRanges {
-	record := c.Queue.CachedRecord()
-	if record == nil {
-		c.spawn(func() { _, _ = c.store.FreshRecord(c.base, c.Queue) }) // after a failure, the next call tries again
+// respondRetained responds with the retained range, and with the messages that all groups of record have settled, unless that is nil.
+// The caller holds Coordinator.mu.
+func (c *Coordinator) respondRetained(record *schema.Record, respond func(retainedResponse, error)) {
+	response := retainedResponse{RetainedRange: c.space.retained}
+	if record != nil && c.allStarted(record) {
+		response.Settled = c.settledByAllLocked()
 	}
-	if record == nil || !c.allStarted(record) {
-		return nil
-	}
-	return c.settledByAllLocked()
+	c.whenJournaled(func(err error) { respond(response, err) })
 }
 
 // RetainedRangeOf reads a queue's retained range from its journal, without the list of copies. It starts no coordinator.
