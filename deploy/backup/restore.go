@@ -70,6 +70,7 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	head := queueHead{Name: cmp.Or(name, v.only.name), Stream: *v.only.stream, Record: v.only.record, Bytes: v.Bytes()}
 	head.Stream.Parts = nil
 	r := c.newRestoring(v, id)
+	r.movePolicy(v.only, &head.Record)
 	if err := r.upload(ctx, http.MethodPost, "queues", head, v.streams, &restored); err != nil {
 		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 	}
@@ -88,7 +89,7 @@ type restoring struct {
 
 func (c *Client) newRestoring(v *Verified, id tenancy.ProjectID) *restoring {
 	rewriter := newRewriter(v)
-	rewriter.isCopy = id != v.project.ID
+	rewriter.target, rewriter.isCopy = id, id != v.project.ID
 	if c.incoming != nil { // a preloaded stream and its tail must agree, whatever changes between them
 		rewriter.age, rewriter.keepsIDs = 0, true
 	}

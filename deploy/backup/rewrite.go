@@ -2,10 +2,14 @@ package backup
 
 import (
 	"encoding/json"
+	"strings"
 	"time"
 
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -18,6 +22,7 @@ type rewriter struct {
 	last map[domain.GroupID]uint64 // the last sequence of each group's queue
 	// isCopy means that the project is restored under another ID. A copy must not call the original's endpoints unasked.
 	isCopy bool
+	target tenancy.ProjectID
 	// keepsIDs means that a target may have seen the IDs of the messages. A single queue gets new IDs anyway.
 	keepsIDs bool
 }
@@ -78,8 +83,19 @@ func (r *rewriter) rewriteRecord(m *jsclient.Message) {
 		record.Restored = &schema.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
 		if r.isCopy {
 			pauseHTTPTargets(&record)
+			r.movePolicy(q, &record)
 		}
 		m.Payload = jsclient.JSON(record)
+	}
+}
+
+// movePolicy replaces the original's account number in a queue's policy by that of the target. Otherwise a Deny that names a role or
+// a user would match no caller of a copy.
+func (r *rewriter) movePolicy(q *savedQueue, record *schema.Record) {
+	stored := q.attributes()
+	text := policy.SourceOf(r.project.ID, "", q.name, stored).Text
+	if moved := strings.ReplaceAll(text, sqsqueue.Account(string(r.project.ID)), sqsqueue.Account(string(r.target))); moved != text {
+		record.Attributes.SQS = policy.WithText(stored, q.name, moved)
 	}
 }
 

@@ -56,9 +56,7 @@ func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, err
 // Policies returns the access policies of the project by the name of their queue, or nil if it has none.
 func (v *Verified) Policies() (all map[string]policy.Source) {
 	for name, q := range v.queuesByName() {
-		settings, _ := schema.ParseQueueConfig(domain.QueueRef{}, q.stream.Config) // an unreadable queue has no policy
-		q.record.Attributes.Apply(&settings)
-		if source := policy.SourceOf(v.project.ID, "", name, settings.SQS); source.Text != "" {
+		if source := policy.SourceOf(v.project.ID, "", name, q.attributes()); source.Text != "" {
 			if all == nil {
 				all = make(map[string]policy.Source)
 			}
@@ -98,4 +96,11 @@ func VerifyChecksums(ctx context.Context, from backupstore.Store, p *Project, qu
 		}
 	}
 	return nil
+}
+
+// attributes returns the queue's SQS or SNS attributes. An unreadable queue has none.
+func (q *savedQueue) attributes() map[string]string {
+	settings, _ := schema.ParseQueueConfig(domain.QueueRef{}, q.stream.Config)
+	q.record.Attributes.Apply(&settings)
+	return settings.SQS
 }

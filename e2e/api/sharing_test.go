@@ -374,6 +374,7 @@ func (p partners) testFrozenSubscriber() {
 func (p partners) testRestore() {
 	shop, analytics, topic := p.shop, p.analytics, p.sharedEvents()
 	shop.create("orders", "Policy", grantTo(analytics, "sqs:*"))
+	shop.create("guarded", "Policy", `{"Statement":{"Effect":"Deny","Principal":{"AWS":"arn:aws:iam::`+shop.account()+`:role/manager"},"Action":"sqs:ReceiveMessage"}}`)
 	client, err := backup.Reach(backup.Address{URL: shop.cluster.URL(shop.T, 0), KeysDir: shop.cluster.Config(0).KeysDir})
 	shop.check(err)
 	client.Notify = func(line string) { shop.Log(line) }
@@ -390,6 +391,7 @@ func (p partners) testRestore() {
 		return sent == "ServiceUnavailable"
 	}, false)
 	analytics.equal("send to the copy", sent, "QueueDoesNotExist")
+	copied.contains("a Deny of a role in the copy", copied.try("ReceiveMessage", "QueueUrl", copied.urlOf("guarded")).Error, "AccessDenied")
 	shareForSending := `{"account":"` + analytics.account() + `","uses":["send"]}`
 	copied.contains("sharing the copy", copied.response("POST", "/queues/orders/share", shareForSending), "inactive grants of sqs:")
 	copied.sns("Publish", "TopicArn", copied.topic("events"), "Message", "from the copy")
