@@ -140,7 +140,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 		s.coordinators.DeleteDurable(ref)
 		s.coordinators.StartRemoving(ctx, q, r)
 		// If the purge fails, the dead letters and redriven messages stay unreachable, because group IDs are never reused.
-		purge := func(filter string) error { return s.store.Account.Purge(ctx, schema.DeadStream, filter, 0) }
+		purge := func(filter string) error { return s.store.Account.PurgeIfAny(ctx, schema.DeadStream, filter) }
 		if err := errors.Join(purge(schema.DeadFilter(ref)), purge(schema.RedrivenFilter(ref))); err != nil {
 			s.store.Log.WarnContext(ctx, "failed to clean up a deleted group; some of its data remains", "group", string(ref.Group), "err", err)
 		}

@@ -264,10 +264,10 @@ func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(
 		s.store.Records.Purge(ctx, schema.QueueCtlKeys(ref.Queue)...),
 		s.store.Catalog.ReleaseName(ctx, found.Name, ref.Queue),
 		s.store.Account.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(ref.Queue), 0),
-		s.store.Account.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(ref.Queue), 0),
-		s.store.Account.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(ref.Queue), 0),
-		s.store.Account.Purge(ctx, schema.SpillStream, schema.CopiesFilter(ref.Queue), 0),
-		s.store.Account.Purge(ctx, schema.DelayStream, schema.DelayFilter(ref.Queue), 0),
+		s.store.Account.PurgeIfAny(ctx, schema.DeadStream, schema.DeadQueueFilter(ref.Queue)),
+		s.store.Account.PurgeIfAny(ctx, schema.DeadStream, schema.RedrivenQueueFilter(ref.Queue)),
+		s.store.Account.PurgeIfAny(ctx, schema.SpillStream, schema.CopiesFilter(ref.Queue)),
+		s.store.Account.PurgeIfAny(ctx, schema.DelayStream, schema.DelayFilter(ref.Queue)),
 	)
 	if err != nil {
 		s.store.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted queue; some of its data remains", slog.String("queue", string(ref.Queue)), slog.Any("err", err))

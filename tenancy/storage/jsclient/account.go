@@ -222,6 +222,15 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 	return err
 }
 
+// PurgeIfAny is Purge to the end, but saves the replicated write if the leader has no matching message. It can miss a message that is
+// being stored, so it is only for data that nothing can reach any more.
+func (a *Account) PurgeIfAny(ctx context.Context, stream, filter string) error {
+	if first, err := a.Next(ctx, stream, filter, 1); NoStream(err) || err == nil && first == nil {
+		return nil
+	}
+	return a.Purge(ctx, stream, filter, 0)
+}
+
 // removalTakes is how long a busy leader may need for each message. A retry before it has finished would add to its work.
 const removalTakes = 12 * time.Millisecond
 
