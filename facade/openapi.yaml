@@ -3128,8 +3128,8 @@ paths:
         A group's dead letters include its messages in its dead-letter queue, if the caller manages that queue.
         Without `group_id`, the queue must be a dead-letter queue, and each of its dead letters returns to its own
         group or queue. That includes the messages that have failed in the dead-letter queue itself, unless `sequences` is given.
-        In both cases, the target `other` needs the consume permission on the dead-letter queue,
-        and the other targets return a subscription's dead letter only to that subscription.
+        The target `other` needs the consume permission on the queue, and on its dead-letter queue if that is included.
+        The other targets return a subscription's dead letter only to that subscription.
       requestBody:
         required: true
         content:

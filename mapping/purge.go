@@ -2,7 +2,6 @@ package mapping
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -142,7 +142,7 @@ func (s *session) purgeDead(ctx context.Context, q *store.Queue, p domain.Purge)
 	return min(n, letters), last, err // the stream also holds acknowledged dead letters
 }
 
-// purgeDelayed removes a queue's delayed messages. It holds their mover meanwhile, so each message is either counted or delivered.
+// purgeDelayed removes a queue's delayed messages. It holds their mover meanwhile, which would deliver those that fall due.
 func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool) (int64, error) {
 	filter := schema.DelayFilter(q.Ref.Queue)
 	n, last, err := s.purgeUpTo(ctx, schema.DelayStream, filter, true)
@@ -152,6 +152,9 @@ func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool)
 	if err != nil || dryRun {
 		return n, store.ToError(err)
 	}
+	// A client that disconnects must leave the mover neither held nor with purged messages in its memory.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), delay.HoldLimit)
+	defer cancel()
 	if n > 0 {
 		if _, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: true}); err == nil {
 			n, last, err = s.purgeUpTo(ctx, schema.DelayStream, filter, false)
@@ -258,7 +261,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *store.Queue, group do
 
 // skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
 func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge, last uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.FailoverTimeout)
 	defer cancel()
 	r, err := s.store.FreshRecord(ctx, q)
 	if err != nil {
@@ -268,17 +271,24 @@ func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge
 	if p.Source == domain.InDead {
 		kind = domain.Dead
 	}
-	var failed error
+	var moves panics.Group // concurrent requests share a journal write
+	moves.SetLimit(concurrentSkips)
 	for _, g := range r.Groups {
-		if p.Group == "" || p.Group == g.ID {
-			_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
-			if !store.Has(err, errcode.GroupNotFound) { // a deleted group receives nothing
-				failed = errors.Join(failed, err)
-			}
+		if p.Group != "" && p.Group != g.ID {
+			continue
 		}
+		moves.Go(func() error {
+			_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
+			if store.Has(err, errcode.GroupNotFound) { // a deleted group receives nothing
+				return nil
+			}
+			return err
+		})
 	}
-	return failed
+	return moves.Wait()
 }
+
+const concurrentSkips = 32
 
 // purgeUpTo removes the matching messages, unless count is set, and returns their number and the stream's last sequence. It counts first,
 // because a purge that is retried after a lost response would report zero.

@@ -89,7 +89,7 @@ type DataUse uint8
 const (
 	// ReadsContents is an operation whose result depends on message contents: a search, a filtered count or a filtered redrive.
 	ReadsContents DataUse = iota
-	// MovesMessages is an operation that makes live messages available somewhere else.
+	// MovesMessages is an operation that makes messages available somewhere else.
 	MovesMessages
 )
 

@@ -130,6 +130,10 @@ func (s *Service) Purge(c *middleware.Call, p domain.Purge) (total api.Purged, _
 	total = api.Purged{Source: string(p.Source), DryRun: p.DryRun}
 	for _, part := range parts {
 		n, err := s.purgePart(c, part)
+		if !p.DryRun && (err == nil || n.Messages > 0) { // an incomplete purge has deleted its messages
+			c.Info.Object.Messages = cmp.Or(c.Info.Object.Messages, new(int64))
+			*c.Info.Object.Messages += n.Messages // an SQS purge has two sources
+		}
 		if err != nil {
 			return api.Purged{}, err
 		}
@@ -137,10 +141,6 @@ func (s *Service) Purge(c *middleware.Call, p domain.Purge) (total api.Purged, _
 		total.InFlight += n.InFlight
 		if part.Holder != nil && part.Holder.From == "" {
 			total.OfOtherQueues += n.Messages + n.InFlight
-		}
-		if !p.DryRun {
-			c.Info.Object.Messages = cmp.Or(c.Info.Object.Messages, new(int64))
-			*c.Info.Object.Messages += n.Messages // an SQS purge has two sources
 		}
 	}
 	return total, nil

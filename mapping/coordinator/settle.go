@@ -57,7 +57,7 @@ type settleResults struct {
 // Err returns the client's error for delivery i, or nil if it was accepted. A coordinator may reject a delivery because an earlier
 // attempt has settled it, so after a retry only the client's next request gets a final error.
 func (r *settleResults) Err(i int) error {
-	if r.Retried && r.Rejected[i] != accepted && r.Rejected[i] != inFlightTooLong {
+	if r.Retried && r.Rejected[i] != accepted {
 		return errMayBeApplied
 	}
 	return r.Rejected[i].Error()

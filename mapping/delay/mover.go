@@ -46,12 +46,12 @@ type Notice struct {
 	Due      int64  `json:"due,omitempty"`       // when the first stored message is due, Unix milliseconds
 	Purged   bool   `json:"purged,omitempty"`    // all delayed messages were purged
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the last purged sequence; a lagging replica still returns those messages
-	// Hold precedes a purge. The mover starts no batch until it gets Purged, or for holdLimit.
+	// Hold precedes a purge. The mover starts no batch until it gets Purged, or for HoldLimit.
 	Hold bool `json:"hold,omitempty"`
 }
 
-// holdLimit is how long due messages wait for a purge whose node has failed.
-const holdLimit = 30 * time.Second
+// HoldLimit is how long due messages wait for a purge whose node has failed.
+const HoldLimit = 30 * time.Second
 
 var errPurging = errors.New("the queue's delayed messages are being purged")
 
@@ -122,7 +122,7 @@ func (m *Mover) Notify(ctx context.Context, n Notice) {
 	defer m.mu.Unlock()
 	switch {
 	case n.Hold:
-		m.heldUntil = time.Now().Add(holdLimit)
+		m.heldUntil = time.Now().Add(HoldLimit)
 	case n.Purged:
 		m.purged, m.heldUntil = true, time.Time{}
 	}

@@ -294,7 +294,7 @@ func TestPurgeStopsTheMoverBetweenBatches(t *testing.T) {
 				return len(s.moved)
 			}
 			first := moved()
-			time.Sleep(holdLimit / 2)
+			time.Sleep(HoldLimit / 2)
 			if got := moved(); first == 0 || first > batchSize || got != first {
 				t.Errorf("%s: %d messages were moved before the notice and %d after it, want one batch", name, first, got)
 			}
