@@ -4980,7 +4980,7 @@ components:
         recently_rate_limited: {type: integer, format: int64, description: Those among them that exceeded a rate quota of the project.}
     ProjectHealth:
       type: object
-      description: Present with include_health, unless there is no recent sample.
+      description: Present with include_health, unless there is no recent sample of the project.
       additionalProperties: false
       required: [health, problems, backlog, dead_letters]
       properties:

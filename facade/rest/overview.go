@@ -76,10 +76,10 @@ func (s serviceState) summaryOf(p api.Project) overview.Project {
 	return summary
 }
 
-// describe sets the traffic and health of a project.
+// describe sets the traffic of a project, and its health unless the project is newer than the sample.
 func (s serviceState) describe(p *api.Project) {
 	p.Traffic = new(roundTraffic(s.traffic[p.ID]))
-	if s.sampled == nil {
+	if _, sampled := s.sampled[p.ID]; s.sampled == nil || !sampled && !p.Frozen { // samples omit frozen projects
 		return
 	}
 	summary, health := s.summaryOf(*p), "healthy"
