@@ -10,6 +10,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/testkit"
 )
 
 // Nodes concurrently create queues with the same name, some with a stream and some without.
@@ -130,4 +131,28 @@ func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	nodeOf(f.b).hibernates = true
 	_, err := f.b.CreateQueue(t.Context(), f.p.ID, unmarked)
 	wantCode(t, err, errcode.QueueExists)
+}
+
+func TestDeletionFreesDelayedMessagesAndDeadLetters(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
+	s, _ := f.opened(t)
+	send(t, f.b, f.queue, "fails")
+	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+	storeDelayed(t, s, f.queue.Queue, time.Now().Add(time.Hour), "later")
+	stored := func() (streams []string) {
+		for stream, filter := range map[string]string{schema.DeadStream: schema.DeadQueueFilter(f.queue.Queue), schema.DelayStream: schema.DelayFilter(f.queue.Queue)} {
+			if m, err := s.store.Account.Next(t.Context(), stream, filter, 1); m != nil || err != nil {
+				streams = append(streams, stream)
+			}
+		}
+		return streams
+	}
+	testkit.Eventually(t, func() (string, bool) { return "the dead letter and the delayed message", len(stored()) == 2 })
+	if err := f.b.DeleteQueue(t.Context(), f.queue); err != nil {
+		t.Fatal(err)
+	}
+	if left := stored(); len(left) > 0 {
+		t.Errorf("the queue still has messages in %v", left)
+	}
 }
