@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -53,6 +54,9 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 	message := err.Error()
 	if slices.Contains([]string{"backup", "restore", "move"}, cmd.Name()) { // new keys would match no cluster and no backup
 		message = strings.ReplaceAll(message, `create it with "dms keys init"`, "copy the keys directory from a node of the cluster, or from your off-site copy")
+		if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
+			message += "; use --ca to trust a private CA"
+		}
 	}
 	fmt.Fprintf(stderr, "dms: %s\n", cli.PlainLines(message))
 	// Errors in a configuration keep only the text of their cause.
@@ -80,8 +84,9 @@ Client commands connect with the first of these:
      DMS_ACCESS_KEY with DMS_SECRET_KEY, or else DMS_TOKEN, or else DMS_TOKEN_FILE.
   3. The current profile, saved by "dms login".
 
-Without DMS_ENDPOINT, the other variables override the profile's settings. A profile
-keeps its credential if --profile names it, or if they were already set at its sign-in.
+Without DMS_ENDPOINT, the other variables override the profile's settings. They do not
+override its credential if you pass --profile, or if they were already set when you ran
+"dms login".
 
 Queues, topics, groups, alarms and projects can be given by name or ID. Durations look
 like 30s, 5m, 7d or 1d12h. Destructive client commands ask for confirmation only on a

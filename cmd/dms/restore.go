@@ -89,6 +89,9 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if o.hold && o.queue != "" {
 		return cli.Usage("--hold applies to whole projects; the targets of a queue restored with --queue are always paused")
 	}
+	if o.from == "" {
+		return cli.Usage("specify the backup with --from")
+	}
 	store, err := backupstore.Open(o.from, trustedCAs(o.to.CertFile))
 	if err != nil {
 		return cli.Usage("--from: " + err.Error())
@@ -121,6 +124,9 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 		if sealed {
 			cmd.PrintErrln("the backup is encrypted; add --keys to check that your keys decrypt it")
 		} else {
+			if index.Key != nil {
+				cmd.PrintErrln("your keys decrypt the backup")
+			}
 			o.previewVerified(cmd, projects, verified)
 		}
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)

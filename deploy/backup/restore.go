@@ -172,7 +172,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 }
 
 func countedSettings(n int) string {
-	return counted(n, "access key or alarm", "access keys and alarms")
+	return counted(n, "access key or alarm", "access keys or alarms")
 }
 
 func (r *restoring) request(later []*Verified) RestoreRequest {
