@@ -155,15 +155,17 @@ func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool)
 	// A client that disconnects must leave the mover neither held nor with purged messages in its memory.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), delay.HoldLimit)
 	defer cancel()
+	var hold string
 	if n > 0 {
-		if _, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: true}); err == nil {
+		hold = uuid.New().String()
+		if _, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: hold}); err == nil {
 			n, last, err = s.purgeUpTo(ctx, schema.DelayStream, filter, false)
 		}
 		if err != nil { // the hold expires
 			return 0, store.ToError(err)
 		}
 	}
-	if _, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last}); err != nil {
+	if _, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: hold, Purged: true, PurgedTo: last}); err != nil {
 		return n, err
 	}
 	return n, s.store.Tags.ForgetDelayedTags(ctx, q)

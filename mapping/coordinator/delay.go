@@ -3,12 +3,14 @@ package coordinator
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -16,16 +18,43 @@ func (c *Coordinator) newMover() *delay.Mover {
 	m := c.manager
 	return delay.NewMover(delay.Config{
 		Queue: c.Queue, Storage: delay.StorageOf(m.Store), Memory: m.Store.Memory, Warn: m.Store.LimitedLog,
-		Spawn: c.spawn, ReadBySeq: m.readMessages, OnStored: m.NotifyStored, Transfer: m.Transfer,
+		Spawn: c.spawn, ReadBySeq: m.readMessages, OnStored: m.NotifyStored,
+		Transfer: func(ctx context.Context, move func() error) error {
+			return m.Transfer(ctx, func() error {
+				if err := c.confirmServing(ctx); err != nil {
+					return err
+				}
+				return move()
+			})
+		},
 	})
 }
+
+// moverFenceAfter is the age of the last journal write from which the mover needs a new one. It is about the time of a failover.
+const moverFenceAfter = time.Second
+
+// confirmServing fails if this coordinator was replaced while it hung or was partitioned. Its successor may have purged the delayed
+// messages that the mover has in memory. The caller does not hold Coordinator.mu.
+func (c *Coordinator) confirmServing(ctx context.Context) (err error) {
+	var recent bool
+	if c.locked(func() { recent = time.Since(c.lastWrite) < moverFenceAfter }); !recent {
+		_, err = c.journaledRetained(ctx, true)
+	}
+	return err
+}
+
+var errHoldLost = errcode.Errorf(errcode.Unavailable, "the purge was interrupted, and delayed messages that fell due meanwhile may be in the queue; repeat it")
 
 // delay activates the mover, and responds once the journal shows that the queue has pending work. A purge also waits for the batch
 // that is being moved.
 func (c *Coordinator) delay(n delay.Notice, respond func(struct{}, error)) {
-	c.mover.Notify(c.base, n)
+	held := c.mover.Notify(c.base, n)
+	c.mustWrite = c.mustWrite || n.Purged // a replaced coordinator must not confirm the purge
 	c.whenJournaled(func(err error) {
-		if err != nil || !n.Hold && !n.Purged {
+		if err == nil && !held {
+			err = errHoldLost
+		}
+		if err != nil || n.Hold == "" && !n.Purged {
 			respond(struct{}{}, err)
 			return
 		}

@@ -3,6 +3,7 @@ package delay
 import (
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
@@ -46,12 +47,18 @@ type Notice struct {
 	Due      int64  `json:"due,omitempty"`       // when the first stored message is due, Unix milliseconds
 	Purged   bool   `json:"purged,omitempty"`    // all delayed messages were purged
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the last purged sequence; a lagging replica still returns those messages
-	// Hold precedes a purge. The mover starts no batch until it gets Purged, or for HoldLimit.
-	Hold bool `json:"hold,omitempty"`
+	// Hold is a random ID of a purge. The mover starts no batch until it gets that ID again with Purged, or for HoldLimit.
+	Hold string `json:"hold,omitempty"`
 }
 
 // HoldLimit is how long due messages wait for a purge whose node has failed.
 const HoldLimit = 30 * time.Second
+
+// A hold is what the mover knows of a purge. It outlasts the purge, so that a repeated notice has the same result.
+type hold struct {
+	until    time.Time
+	released bool
+}
 
 var errPurging = errors.New("the queue's delayed messages are being purged")
 
@@ -69,11 +76,11 @@ type Mover struct {
 	activeUntil time.Time // announced messages may arrive until then
 	purged      bool      // the timetable must be discarded
 	purgedTo    uint64
-	heldUntil   time.Time // see Notice.Hold
+	holds       map[string]hold // by Notice.Hold
 }
 
 func NewMover(c Config) *Mover {
-	m := &Mover{config: c, wake: make(chan struct{}, 1), moving: make(chan struct{}, 1)}
+	m := &Mover{config: c, wake: make(chan struct{}, 1), moving: make(chan struct{}, 1), holds: make(map[string]hold)}
 	m.config.Transfer = func(ctx context.Context, move func() error) error {
 		return c.transfer(ctx, func() error { return m.unlessPurging(move) })
 	}
@@ -85,7 +92,10 @@ func (m *Mover) unlessPurging(move func() error) error {
 	m.moving <- struct{}{}
 	defer func() { <-m.moving }()
 	m.mu.Lock()
-	purging := m.purged || time.Now().Before(m.heldUntil)
+	purging := m.purged
+	for _, h := range m.holds {
+		purging = purging || !h.released && time.Now().Before(h.until)
+	}
 	m.mu.Unlock()
 	if purging {
 		return errPurging
@@ -113,24 +123,36 @@ func (m *Mover) Active() bool {
 
 // Notify applies a notice. When it returns, the mover is Active for at least a minute, so the caller can journal that the
 // queue has pending work. The mover stops when ctx ends; all calls must pass the same context.
-func (m *Mover) Notify(ctx context.Context, n Notice) {
+// Notify returns false for a purge that has not held this mover throughout, so that some of its messages may have been moved.
+func (m *Mover) Notify(ctx context.Context, n Notice) (held bool) {
 	from := time.Now()
 	if n.Due > 0 {
 		from = time.UnixMilli(n.Due)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch {
-	case n.Hold:
-		m.heldUntil = time.Now().Add(HoldLimit)
-	case n.Purged:
-		m.purged, m.heldUntil = true, time.Time{}
-	}
+	held = n.Hold == "" || m.applyHold(n)
+	m.purged = m.purged || n.Purged
 	m.purgedTo = max(m.purgedTo, n.PurgedTo)
 	m.activeUntil = time.Now().Add(arrivalWindow)
 	if n.Due != 0 || n.Purged || !m.active { // a scan costs several requests to all NATS servers
 		m.scanFrom(ctx, from)
 	}
+	return held
+}
+
+// applyHold begins or releases a hold, and returns false if the hold to release is unknown or has expired. The caller holds m.mu.
+func (m *Mover) applyHold(n Notice) bool {
+	now := time.Now()
+	maps.DeleteFunc(m.holds, func(_ string, h hold) bool { return !now.Before(h.until) })
+	h, known := m.holds[n.Hold]
+	switch {
+	case known:
+		m.holds[n.Hold] = hold{h.until, h.released || n.Purged}
+	case !n.Purged:
+		m.holds[n.Hold] = hold{until: now.Add(HoldLimit)}
+	}
+	return known || !n.Purged
 }
 
 // Resume activates the mover if the queue already has delayed messages. It blocks until it knows, or ctx ends.

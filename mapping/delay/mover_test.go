@@ -261,9 +261,9 @@ func TestPurgeStopsTheMoverBetweenBatches(t *testing.T) {
 		notices   []Notice
 		wantMoved int // a minute later
 	}{
-		"purge":                {[]Notice{{Hold: true}, {Purged: true, PurgedTo: 3 * batchSize}}, 0},
+		"purge":                {[]Notice{{Hold: "a"}, {Hold: "a", Purged: true, PurgedTo: 3 * batchSize}}, 0},
 		"purge after failover": {[]Notice{{Purged: true, PurgedTo: 3 * batchSize}}, 0},
-		"abandoned purge":      {[]Notice{{Hold: true}}, 3 * batchSize},
+		"abandoned purge":      {[]Notice{{Hold: "a"}}, 3 * batchSize},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -305,4 +305,30 @@ func TestPurgeStopsTheMoverBetweenBatches(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyAPurgeThatHeldTheMoverIsConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		m, _ := newTestMover()
+		release := func(id string) bool { return m.Notify(ctx, Notice{Hold: id, Purged: true}) }
+		m.Notify(ctx, Notice{Hold: "first"})
+		m.Notify(ctx, Notice{Hold: "second"})
+		for range 2 {
+			if !release("first") {
+				t.Error("the first purge, or its retry, is not confirmed")
+			}
+		}
+		if release("of another coordinator") {
+			t.Error("a purge without a hold is confirmed")
+		}
+		synctest.Wait()
+		if err := m.unlessPurging(func() error { return nil }); !errors.Is(err, errPurging) {
+			t.Errorf("a batch during the second purge has the result %v", err)
+		}
+		if time.Sleep(HoldLimit); release("second") {
+			t.Error("a purge whose hold has expired is confirmed")
+		}
+	})
 }
