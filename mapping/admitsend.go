@@ -9,7 +9,6 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/quota"
-	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -78,7 +77,8 @@ func (s *session) resolveDuplicates(ctx context.Context, q *store.Queue, out []*
 			seq, err := s.store.Publisher.FindDuplicate(ctx, q, o)
 			sent[i].Err = rejection
 			if seq > 0 {
-				sent[i] = domain.Sent{ID: schema.SequenceID(q.Ref.Queue, seq), Sequence: seq}
+				sent[i] = domain.Sent{Sequence: seq}
+				sent[i].ID, err = s.store.Publisher.DeduplicatedID(ctx, q, seq)
 			}
 			return err
 		})

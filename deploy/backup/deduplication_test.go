@@ -6,6 +6,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
+	"dms/mapping/schema"
 	"dms/tenancy/base/tick"
 )
 
@@ -56,5 +57,38 @@ func TestARestoreKeepsTheDeduplicationWindow(t *testing.T) {
 	tick.Sleep(t.Context(), time.Until(sent.Add(short)))
 	if last := sendAll(brief); last != 2*stored {
 		t.Errorf("after sends beyond the window, the last sequence is %d, want %d", last, 2*stored)
+	}
+}
+
+// A restored queue reuses the sequences of the messages that its backup lacks. A consumer must not take a new message for one of them.
+func TestARestoredFIFOQueueReusesNoMessageID(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, enginetest.Start(t))
+	q, err := w.broker.CreateQueue(t.Context(), w.project.ID, domain.NewQueue{Name: "orders.fifo", Mode: domain.FIFO, SQS: map[string]string{}})
+	must(t, err)
+	_, err = w.broker.CreateSQSGroup(t.Context(), q.Ref)
+	must(t, err)
+	send := func(once string) domain.Sent {
+		sent, err := w.broker.Send(t.Context(), q.Ref, domain.Send{InOrder: true, Messages: []domain.Message{{Payload: []byte(`{"body":1}`), GroupKey: "k", Once: once}}})
+		must(t, err)
+		must(t, sent[0].Err)
+		return sent[0]
+	}
+	saved := send("saved")
+	var lost domain.Sent
+	w.backUpAndRestore(func(string) {}, func() { lost = send("lost") })
+
+	fresh := send("fresh")
+	if fresh.Sequence != lost.Sequence || fresh.ID == lost.ID {
+		t.Errorf("the new message is %+v, want the sequence of %+v with another ID", fresh, lost)
+	}
+	stored, err := w.account.Get(t.Context(), w.streamOf(domain.GroupRef{QueueRef: q.Ref}), fresh.Sequence)
+	if err != nil || schema.IDOf(stored) != fresh.ID {
+		t.Errorf("the stored message has the ID %s, want %s: %v", schema.IDOf(stored), fresh.ID, err)
+	}
+	for once, want := range map[string]domain.MessageID{"saved": saved.ID, "fresh": fresh.ID} {
+		if got := send(once).ID; got != want {
+			t.Errorf("the duplicate of %q has the ID %s, want %s", once, got, want)
+		}
 	}
 }

@@ -22,6 +22,7 @@ type flight struct {
 	claim           *flight // the request's first message, if that can vouch for this one; see followsClaim
 	isProbe         bool    // the message only tests whether the queue exists, and the stream's leader must reject it
 	likelyDuplicate bool    // an atomic batch with the message was not confirmed
+	isOriginal      bool    // JetStream has stored this message, and has not taken it for a duplicate
 }
 
 func newFlights(out []*Outgoing) []*flight {

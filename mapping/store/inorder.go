@@ -28,7 +28,11 @@ func (p *Publisher) storeInOrder(ctx context.Context, q *Queue, out []*flight, s
 			}
 			return nil
 		case o.result.Err == nil && strings.HasPrefix(string(o.deduplicationID()), schema.OncePrefix):
-			o.result.ID = schema.SequenceID(q.Ref.Queue, o.result.Sequence)
+			if id := o.Message.Header.Get(schema.HeaderID); id != "" && o.isOriginal {
+				o.result.ID = domain.MessageID(id)
+			} else {
+				o.result.ID, o.result.Err = p.DeduplicatedID(ctx, q, o.result.Sequence)
+			}
 		}
 	}
 	return nil
@@ -82,7 +86,7 @@ func (p *Publisher) tryAtomic(ctx context.Context, out []*flight) (stored bool) 
 	var last jsclient.Ack
 	stored = t.publish(ctx, &last) == nil
 	for i, o := range out {
-		o.likelyDuplicate = !stored
+		o.likelyDuplicate, o.isOriginal = !stored, stored
 		if stored {
 			o.result.Stored, o.result.Sequence = true, last.Sequence-uint64(len(out)-1-i)
 		}

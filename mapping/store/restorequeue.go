@@ -99,11 +99,30 @@ func (p *Publisher) matchRestored(ctx context.Context, q *Queue, o *Outgoing) er
 		return nil
 	}
 	present, err := p.presentID(ctx, q, o, id)
+	if q.Restored.Load() != nil && strings.HasPrefix(id, schema.OncePrefix) { // its sequence may be that of a lost message
+		o.Message.Header.Set(schema.HeaderID, string(o.ID))
+	}
 	if present != id {
 		o.Message.Header.Set(jetstream.MsgIDHeader, present)
 		o.Message.Header.Set(schema.HeaderID, string(o.ID)) // in case the alias expires before the publish
 	}
 	return err
+}
+
+// DeduplicatedID returns the ID of the message with an SQS deduplication ID that is stored at seq. That ID derives from the sequence,
+// except in a restored queue, which reuses the sequences of messages that its backup lacked.
+func (p *Publisher) DeduplicatedID(ctx context.Context, q *Queue, seq uint64) (domain.MessageID, error) {
+	if q.Restored.Load() != nil && seq > 0 {
+		var m jsclient.Message
+		err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) (err error) {
+			m, err = p.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), seq)
+			return err
+		})
+		if jsclient.Code(err) != jsclient.CodeNoMessage { // a nearly full project deletes consumed messages early
+			return schema.IDOf(m), ToError(err)
+		}
+	}
+	return schema.SequenceID(q.Ref.Queue, seq), nil
 }
 
 // presentID returns the alias of o's deduplication ID while a restored message holds that ID, and otherwise id; see

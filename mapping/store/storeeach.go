@@ -75,7 +75,7 @@ func (p *Publisher) awaitStored(ctx context.Context, o *flight) {
 	if o.ack.Duplicate {
 		return
 	}
-	o.result.upTo = ack.Sequence
+	o.result.upTo, o.isOriginal = ack.Sequence, err == nil && !ack.Duplicate
 	if !o.isProbe && isOutdated(err, o) {
 		err = jsclient.MarkTransient(err)
 	}
