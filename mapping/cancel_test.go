@@ -1,6 +1,7 @@
 package mapping
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -35,23 +36,28 @@ func wantPresence(t *testing.T, f fixture, id domain.MessageID, presence domain.
 	}
 }
 
-func TestACancelledMessageIsNeverDelivered(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, domain.NewQueue{})
+// cancelBeforeDue sends and cancels messages with a long and a short delay in a new queue. It gives up if one falls due first.
+func cancelBeforeDue(t *testing.T, short time.Duration) (f fixture, inTime bool) {
+	f = newFixture(t, domain.NewQueue{})
 	other, _ := newQueue(t, f.b, f.p, domain.NewQueue{Name: "other"})
 	wantCode(t, f.b.CancelMessage(t.Context(), f.queue, store.MessageID(f.queue, "", 0)), errcode.TooLate) // no delay stream yet
-	for _, delay := range []time.Duration{month, 3 * time.Second} {
+	for _, delay := range []time.Duration{month, short} {
 		for _, key := range []string{"", fmt.Sprint("key", delay)} {
-			m := domain.Message{Payload: payload("cancelled"), Delay: delay}
+			m, sent := domain.Message{Payload: payload("cancelled"), Delay: delay}, time.Now()
 			id := sendOne(t, f.b, f.queue, key, m)
 			if err := f.b.CancelMessage(t.Context(), other, id); !store.Has(err, errcode.MessageNotFound) && !store.Has(err, errcode.TooLate) {
 				t.Errorf("cancel in another queue: %v", err)
 			}
-			wantPresence(t, f, id, domain.PresenceDelayed, domain.OutcomePending)
-			for range 2 {
-				if err := f.b.CancelMessage(t.Context(), f.queue, id); err != nil {
-					t.Fatal(err)
-				}
+			found, notFound := f.b.Locate(t.Context(), f.queue, domain.Locate{ID: id})
+			err := f.b.CancelMessage(t.Context(), f.queue, id)
+			if store.Has(err, errcode.TooLate) && time.Since(sent) >= delay {
+				return f, false
+			}
+			if err := errors.Join(notFound, err, f.b.CancelMessage(t.Context(), f.queue, id)); err != nil {
+				t.Fatal(err)
+			}
+			if found.Presence != domain.PresenceDelayed || found.Groups[0].Outcome != domain.OutcomePending {
+				t.Errorf("found %+v before the cancellation, want a pending delayed message", found)
 			}
 			wantPresence(t, f, id, domain.PresenceCancelled, domain.OutcomeCancelled)
 			if key != "" {
@@ -60,8 +66,19 @@ func TestACancelledMessageIsNeverDelivered(t *testing.T) {
 			}
 		}
 	}
-	kept := sendOne(t, f.b, f.queue, "", domain.Message{Payload: payload("kept"), Delay: 3 * time.Second})
-	if got := bodies(receive(t, f.b, f.group, live(10, 20*time.Second))); !slices.Equal(got, []string{"kept"}) {
+	return f, true
+}
+
+func TestACancelledMessageIsNeverDelivered(t *testing.T) {
+	t.Parallel()
+	short := 3 * time.Second
+	f, inTime := cancelBeforeDue(t, short)
+	for !inTime { // on a busy machine, a message can fall due before its cancellation
+		short *= 2
+		f, inTime = cancelBeforeDue(t, short)
+	}
+	kept := sendOne(t, f.b, f.queue, "", domain.Message{Payload: payload("kept"), Delay: short})
+	if got := bodies(receive(t, f.b, f.group, live(10, short+20*time.Second))); !slices.Equal(got, []string{"kept"}) {
 		t.Errorf("received %q", got)
 	}
 	wantCode(t, f.b.CancelMessage(t.Context(), f.queue, kept), errcode.TooLate)
