@@ -123,7 +123,7 @@ func (m *Mover) Active() bool {
 
 // Notify applies a notice. When it returns, the mover is Active for at least a minute, so the caller can journal that the
 // queue has pending work. The mover stops when ctx ends; all calls must pass the same context.
-// Notify returns false for a purge that has not held this mover throughout, so that some of its messages may have been moved.
+// Notify returns false if n ends a purge whose hold this mover lacks. Messages that the purge has counted may then have been moved.
 func (m *Mover) Notify(ctx context.Context, n Notice) (held bool) {
 	from := time.Now()
 	if n.Due > 0 {
