@@ -19,7 +19,7 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 	if !l.Started {
 		l.Floor = max(g.Start, 1) - 1
 	}
-	out = domain.GroupStats{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
+	out = domain.GroupStats{ID: g.ID, Name: g.Name, Created: timeOrZero(g.Created), Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
 	delivery := g.Routing().Delivery
 	out.HasPolicy, out.Paused, out.PausedAt = delivery != domain.DeliveryPolicy{}, delivery.Paused, timeOrZero(g.PausedAt)
 	if at.Totals != nil {

@@ -38,6 +38,7 @@ type QueueStats struct {
 type GroupStats struct {
 	ID          GroupID
 	Name        string
+	Created     time.Time
 	Available   int64     // retained messages the group has not settled
 	Outstanding int64     // of Available, those in flight or being requeued
 	Floor       uint64    // everything up to this sequence is settled or has expired

@@ -11,9 +11,12 @@ const LossWindow = 15 * time.Minute
 
 // outcomeTrack turns a group's journaled counts into totals that only grow, and records its recent losses.
 type outcomeTrack struct {
-	known  bool
-	totals [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their indexes
-	losses []loss                                              // oldest first, about one a minute
+	known bool
+	began bool // the group has been sampled, by this node or another
+	// baselineUntil is set for an old group that was never sampled, as after a restore. Its first counts until then are not recent.
+	baselineUntil time.Time
+	totals        [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their indexes
+	losses        []loss                                              // oldest first, about one a minute
 }
 
 type loss struct {
@@ -28,6 +31,7 @@ func rawTotals(t domain.OutcomeTotals) [len(outcomeTrack{}.totals)]int64 {
 func (o *outcomeTrack) total(place int) int64 { return o.totals[place-OutcomeAcknowledged].shown }
 
 func (o *outcomeTrack) resume(at time.Time, r Row) {
+	o.began = true
 	for i := range o.totals {
 		o.totals[i].shown, o.known = r.Value(OutcomeAcknowledged + i)
 	}
@@ -36,7 +40,11 @@ func (o *outcomeTrack) resume(at time.Time, r Row) {
 	o.addLoss(at, discarded, expired)
 }
 
-func (o *outcomeTrack) advance(at time.Time, now domain.OutcomeTotals) {
+func (o *outcomeTrack) advance(at, created time.Time, now domain.OutcomeTotals) {
+	if !o.began && !created.IsZero() && at.Sub(created) > LossWindow {
+		o.baselineUntil = at.Add(LossWindow)
+	}
+	o.began = true
 	for len(o.losses) > 0 && at.Sub(o.losses[0].last) >= LossWindow {
 		o.losses = o.losses[1:]
 	}
@@ -47,8 +55,10 @@ func (o *outcomeTrack) advance(at time.Time, now domain.OutcomeTotals) {
 	for i, raw := range rawTotals(now) {
 		o.totals[i].advance(at, raw)
 	}
+	if o.known || !at.Before(o.baselineUntil) {
+		o.addLoss(at, o.total(OutcomeDiscarded)-discarded, o.total(OutcomeExpired)-expired)
+	}
 	o.known = true
-	o.addLoss(at, o.total(OutcomeDiscarded)-discarded, o.total(OutcomeExpired)-expired)
 }
 
 func (o *outcomeTrack) addLoss(at time.Time, discarded, expired int64) {

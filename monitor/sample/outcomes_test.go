@@ -46,6 +46,36 @@ func TestAGroupThatLosesMessagesIsNotHealthy(t *testing.T) {
 	}
 }
 
+func TestTheEarlierLossesOfARestoredGroupAreNotRecent(t *testing.T) {
+	for name, c := range map[string]struct {
+		age, unreported time.Duration
+		resumed         bool
+		recent          int64
+	}{
+		"a restored group":                    {age: time.Hour},
+		"whose coordinator starts later":      {age: time.Hour, unreported: time.Minute},
+		"whose coordinator starts much later": {age: time.Hour, unreported: LossWindow, recent: 7},
+		"a new group":                         {age: time.Minute, recent: 7},
+		"a group that another node sampled":   {age: time.Hour, unreported: time.Minute, resumed: true, recent: 7},
+	} {
+		w := newWorld(t)
+		w.group().Created = w.at.Add(-c.age)
+		if c.unreported > 0 {
+			if _, row := w.step(0, Counts{}, Counts{}); c.resumed {
+				w.tracker = NewTracker(project)
+				w.tracker.Resume(Frame{At: w.at, Rows: []Row{row}})
+			}
+		}
+		w.group().Outcomes = domain.OutcomeTotals{Known: true, OutcomeCounts: domain.OutcomeCounts{Expired: 7}}
+		_, row := w.step(c.unreported, Counts{}, Counts{})
+		w.want(name+": the total loss", row, OutcomeExpired, 7)
+		w.want(name+": the recent loss", row, RecentlyExpired, c.recent)
+		w.group().Outcomes.Expired++
+		_, row = w.step(time.Second, Counts{}, Counts{})
+		w.want(name+": after another loss", row, RecentlyExpired, c.recent+1)
+	}
+}
+
 func TestOutcomesThatNoCoordinatorReportsAreUnknown(t *testing.T) {
 	w := newWorld(t)
 	w.step(0, Counts{}, Counts{})

@@ -157,7 +157,7 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 		k.settles = since
 	}
 	k.seen, k.before, k.first, k.last = true, g, q.First, q.Last
-	k.outcomes.advance(at, g.Outcomes)
+	k.outcomes.advance(at, g.Created, g.Outcomes)
 	then, now := k.point(point{at: at, totals: k.totals, available: g.Available, produced: q.Last, left: k.outcomes.left(), counted: g.Outcomes.Known})
 
 	v := k.values(Group)
