@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 	"uuid"
 
 	"dms/mapping/coordinator"
@@ -144,7 +145,7 @@ func (s *session) purgeDead(ctx context.Context, q *store.Queue, p domain.Purge)
 
 // purgeDelayed removes a queue's delayed messages. It holds their mover meanwhile, which would deliver those that fall due.
 func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool) (int64, error) {
-	filter := schema.DelayFilter(q.Ref.Queue)
+	began, filter := time.Now(), schema.DelayFilter(q.Ref.Queue)
 	n, last, err := s.purgeUpTo(ctx, schema.DelayStream, filter, true)
 	if jsclient.NoStream(err) { // the stream was never created
 		return 0, nil
@@ -168,7 +169,21 @@ func (s *session) purgeDelayed(ctx context.Context, q *store.Queue, dryRun bool)
 	if _, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Hold: hold, Purged: true, PurgedTo: last}); err != nil {
 		return n, err
 	}
+	if err := s.recordDelayPurge(ctx, q, began, last); err != nil {
+		return n, err
+	}
 	return n, s.store.Tags.ForgetDelayedTags(ctx, q)
+}
+
+// recordDelayPurge tells later restores of a purge, unless a concurrent one has recorded a later sequence.
+func (s *session) recordDelayPurge(ctx context.Context, q *store.Queue, began time.Time, last uint64) error {
+	_, err := s.store.Change(ctx, q, func(r *schema.Record) error {
+		if concurrent := r.DelayPurge.At >= began.Add(-coordinator.ClocksApart).UnixMilli(); !concurrent || last >= r.DelayPurge.Last {
+			r.DelayPurge = schema.DelayPurge{Last: last, At: time.Now().UnixMilli()}
+		}
+		return nil
+	})
+	return err
 }
 
 // purgeSelected removes the selected dead letters that are not in flight. Like a redrive, it pauses their delivery meanwhile.

@@ -102,7 +102,7 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 		tokens = append(tokens, schema.GroupToken(g.ID), schema.GroupToken(id))
 	}
 	r.deactivateGrants(q)
-	r.Record.Stream, r.Record.Restored = schema.Stream{Number: 1, First: 1}, nil
+	r.Record.Stream, r.Record.Restored, r.Record.DelayPurge = schema.Stream{Number: 1, First: 1}, nil, schema.DelayPurge{}
 	r.Config = schema.RestoredConfig(r.Config, r.result.ID, r.Name)
 	if kept, changed := r.Record.Attributes.KeptFor(); changed {
 		r.Config = schema.WithRetention(r.Config, kept)

@@ -2,6 +2,7 @@ package mapping
 
 import (
 	"context"
+	"time"
 
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
@@ -135,14 +136,14 @@ func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRe
 		if g == nil {
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		}
-		g.Used, g.Freed, g.Start = false, g.Freed+1, seq
+		g.Used, g.Freed, g.Start = false, r.Restored.NextGeneration(g.Freed, time.Now()), seq
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	move := coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: seq, Skip: purge}
-	move.TagRevision = groupstate.TagRevisionOf(r.Find(ref.Group).Freed, false)
+	move := coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: seq, Gen: r.Find(ref.Group).Freed, Skip: purge}
+	move.TagRevision = groupstate.TagRevisionOf(move.Gen, false)
 	_, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodMove, move)
 	return err
 }

@@ -37,8 +37,13 @@ func delayedID(m jsclient.Message) string {
 func (v *Verified) indexDelayed(ctx context.Context) error {
 	s := v.stream(schema.DelayStream)
 	v.delayed = delayedIndex{read: s.Started, byID: make(map[string][]*delayedEntry)}
-	return v.each(ctx, s, func(int64) {}, func(m jsclient.Message) error {
+	v.cancelled = newCancellations(s)
+	return v.eachStored(ctx, s, func(int64) {}, func(m jsclient.Message) error {
 		if strings.HasPrefix(m.Subject, "due.") && m.Header.Get(schema.HeaderSubject) == "" { // a seal or a tombstone
+			v.cancelled.add(m)
+			return nil
+		}
+		if !v.restores(s, m) {
 			return nil
 		}
 		millis, _ := strconv.ParseInt(m.Header.Get(schema.HeaderDue), 10, 64) // without a time, the message is due

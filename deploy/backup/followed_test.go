@@ -80,6 +80,90 @@ func followedProject(t *testing.T, s *shop) {
 	}
 }
 
+// followedRemovals removes messages from streams that are so large that the follower only appends to their copies.
+func followedRemovals(t *testing.T, s *shop) {
+	create := func(name string) (queue, group string) {
+		s.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":%q,"redrive_policy":"enable","max_consume_count":1}`, name), nil)
+		s.Must(201, "POST", s.queues()[name]+"/groups", `{"groups":[{"name":"g"}]}`, nil)
+		return s.find(name)
+	}
+	delay := func(queue, body string) (id string) {
+		var sent struct{ Messages []struct{ ID string } }
+		s.Must(201, "POST", queue+"/messages", fmt.Sprintf(`{"return_id":true,"messages":[{"body":%q,"delay_time":3600000}]}`, body), &sent)
+		return sent.Messages[0].ID
+	}
+	fail := func(queue, group string, bodies ...string) {
+		for _, body := range bodies {
+			s.send(queue, body)
+			s.expect(group, "messages", "fail", body)
+		}
+	}
+	s.create()
+	large, group := create("large")
+	for range 12 { // defers the next complete read for 24 s
+		delay(large, randomText(400_000))
+		fail(large, group, randomText(400_000))
+	}
+	delayed, _ := create("delayed")
+	delay(delayed, "gone")
+	scheduled, _ := create("scheduled")
+	delay(scheduled, "kept")
+	cancelled := delay(scheduled, "gone")
+	all, group := create("all")
+	fail(all, group, "gone")
+	some, group := create("some")
+	fail(some, group, "kept", "gone", "redriven")
+	id := group[strings.LastIndexByte(group, '/')+1:]
+	enginetest.Wait(t, func() string {
+		if letters := get(s.Caller, all+"/messages?source=dead_letters") + get(s.Caller, some+"/messages?source=dead_letters"); strings.Count(letters, `"body"`) < 4 {
+			return "dead letters are missing: " + letters
+		}
+		return ""
+	})
+	dir := backupstore.Dir(t.TempDir())
+	follower := backup.NewFollower(s.client, dir, time.Hour, s.id)
+	must(t, follower.Pass(t.Context()))
+
+	s.Must(200, "POST", delayed+"/purge", `{"source":"delayed"}`, nil)
+	delay(delayed, "later")
+	s.Must(204, "DELETE", scheduled+"/delayed/"+cancelled, "", nil)
+	s.Must(200, "POST", all+"/purge", `{"source":"dead_letters"}`, nil)
+	s.Must(200, "POST", some+"/purge", fmt.Sprintf(`{"source":"dead_letters","group_id":%q,"filter":"body == 'gone'"}`, id), nil)
+	s.Must(202, "POST", some+"/redrive", fmt.Sprintf(`{"group_id":%q,"target":"group","filter":"body == 'redriven'"}`, id), nil)
+	s.expect(group, "messages", "success", "redriven")
+	s.awaitJobs()
+	must(t, follower.Pass(t.Context()))
+
+	index, err := backup.Open(t.Context(), dir, s.client.Key)
+	must(t, err)
+	p := index.Project(s.id)
+	whole, single := newShop(t, s.cluster), newShop(t, s.cluster).create()
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
+	for _, name := range []string{"delayed", "scheduled", "all", "some"} {
+		must(t, single.restoreQueue(single.client, dir, p, name, ""))
+	}
+	for kind, restored := range map[string]*shop{"project": whole, "queue": single} {
+		for _, c := range []struct{ queue, source, want string }{
+			{"delayed", "delayed", "[{later}]"}, {"scheduled", "delayed", "[{kept}]"},
+			{"all", "dead_letters", "[]"}, {"some", "dead_letters", "[{kept}]"},
+		} {
+			var page struct{ Messages []struct{ Body string } }
+			restored.Must(200, "GET", restored.queues()[c.queue]+"/messages?source="+c.source, "", &page)
+			if got := fmt.Sprint(page.Messages); got != c.want {
+				t.Errorf("after the restore of the %s, source %s of queue %q has %s, want %s", kind, c.source, c.queue, got, c.want)
+			}
+		}
+		queue, group := restored.find("some")
+		restored.send(queue, "new")
+		restored.expect(group, "messages", "fail", "new")
+		restored.expect(group, "deadletters", "success", "kept", "new")
+	}
+	var page struct{ Messages []struct{} }
+	if whole.Must(200, "GET", large+"/messages?source=delayed&limit=5", "", &page); len(page.Messages) != 5 {
+		t.Errorf("another queue has %d delayed messages on a page of 5", len(page.Messages))
+	}
+}
+
 func (s *shop) makeQueue(name string) (queue, group string) {
 	s.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":%q}`, name), nil)
 	s.Must(201, "POST", s.queues()[name]+"/groups", `{"groups":[{"name":"g"}]}`, nil)

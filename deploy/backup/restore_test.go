@@ -40,6 +40,7 @@ func TestRestore(t *testing.T) {
 		"large queue":                      largeQueue,
 		"updated backup":                   updatedBackup,
 		"followed project":                 followedProject,
+		"followed removals":                followedRemovals,
 		"followed across a restore":        followedAcrossRestore,
 		"age of the last backup":           backupAge,
 		"queue upload is interrupted":      interruptedQueue,

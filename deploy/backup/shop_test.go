@@ -123,6 +123,15 @@ func (s *shop) expect(group, source, status string, want ...string) {
 	}
 }
 
+func (s *shop) awaitJobs() {
+	enginetest.Wait(s.T, func() string {
+		if jobs := get(s.Caller, "/jobs"); strings.Contains(jobs, `"running"`) {
+			return jobs
+		}
+		return ""
+	})
+}
+
 var shopQueues = []string{"orders", "reminders", "emptied", "unused"}
 
 // fill creates the state that check expects. The backup in testdata was taken of it by version 4438fe3.
@@ -145,12 +154,7 @@ func (s *shop) fill() {
 	s.expect(group, "messages", "fail", "redriven")
 	s.Must(200, "POST", queue+"/purge", `{"source":"queue"}`, nil)
 	s.Must(202, "POST", queue+"/redrive", fmt.Sprintf(`{"group_id":%q,"target":"group"}`, group[strings.LastIndexByte(group, '/')+1:]), nil)
-	enginetest.Wait(s.T, func() string {
-		if jobs := get(s.Caller, "/jobs"); strings.Contains(jobs, `"running"`) {
-			return jobs
-		}
-		return ""
-	})
+	s.awaitJobs()
 	s.Must(201, "POST", s.queues()["reminders"]+"/messages", `{"messages":[{"body":"later","delay_time":3600000}]}`, nil)
 }
 

@@ -23,6 +23,8 @@ type Verified struct {
 	only    *savedQueue
 	queues  map[domain.QueueID]*savedQueue
 	delayed delayedIndex
+	// cancelled is complete after indexDelayed.
+	cancelled cancellations
 	// announced holds the notices of Preview, which the restore does not repeat.
 	announced []string
 	// preloaded lists the streams that the destination of a move already has.
@@ -185,8 +187,23 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 	return err
 }
 
-// each calls f with the messages of a stream that belong to the selection, and read with the size of each part.
+// restores reports whether a message of a stream belongs to the selection, and still existed at the backup time.
+func (v *Verified) restores(s *Stream, m jsclient.Message) bool {
+	return (v.only == nil || schema.QueueInSubject(m.Subject) == v.only.id) && !v.wasWithdrawn(s, m)
+}
+
+// each is eachStored for the messages to restore.
 func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func(jsclient.Message) error) error {
+	return v.eachStored(ctx, s, read, func(m jsclient.Message) error {
+		if !v.restores(s, m) {
+			return nil
+		}
+		return f(m)
+	})
+}
+
+// eachStored calls f with the messages of a stream, and read with the size of each part.
+func (v *Verified) eachStored(ctx context.Context, s *Stream, read func(int64), f func(jsclient.Message) error) error {
 	next := s.First
 	for _, p := range s.Parts {
 		if err := ctx.Err(); err != nil {
@@ -197,7 +214,7 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 			return err
 		}
 		err = readPart(part, func(m jsclient.Message) error {
-			if m.Seq < next || m.Seq > s.Last || v.only != nil && schema.QueueInSubject(m.Subject) != v.only.id {
+			if m.Seq < next || m.Seq > s.Last {
 				return nil
 			}
 			next = m.Seq + 1

@@ -30,17 +30,18 @@ type pushTest struct {
 	endpoint string
 	log      *nodetest.Log
 	received *nodetest.Log // a line for each request to /recorded
+	replayed *nodetest.Log // the same for /replayed
 }
 
 func TestHTTPTargets(t *testing.T) {
 	t.Parallel()
-	received := new(nodetest.Log)
+	received, replayed := new(nodetest.Log), new(nodetest.Log)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		signature := webhook.Sign([]byte(targetSecret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body)
 		authorized := r.Header.Get("Authorization") == map[string]string{"/guarded": targetAuthorization}[r.URL.Path]
-		if r.URL.Path == "/recorded" {
-			fmt.Fprintln(received, string(body), r.Header.Get("Webhook-Id"))
+		if record := map[string]*nodetest.Log{"/recorded": received, "/replayed": replayed}[r.URL.Path]; record != nil {
+			fmt.Fprintln(record, string(body), r.Header.Get("Webhook-Id"))
 		}
 		if r.URL.Path == "/failing" || !authorized || r.Header.Get("Webhook-Signature") != signature {
 			http.Error(w, "an internal detail", http.StatusInternalServerError)
@@ -55,10 +56,10 @@ func TestHTTPTargets(t *testing.T) {
 		"validation": pushTest.testValidation, "permissions and secrecy": pushTest.testSecrecy, "failing": pushTest.testFailing,
 		"definitions": pushTest.testDefinitions, "restore": pushTest.testRestore, "authorization": pushTest.testAuthorization,
 		"defined authorization": pushTest.testDefinedAuthorization, "restored authorization": pushTest.testRestoredAuthorization,
-		"restored IDs": pushTest.testRestoredIDs, "restore preview": pushTest.testPreview,
+		"restored IDs": pushTest.testRestoredIDs, "IDs of a seek after a restore": pushTest.testRestoredSeek, "restore preview": pushTest.testPreview,
 	} {
 		subtests.run(name, func(t *testing.T) {
-			test(pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL, log: log, received: received}.inNewProject())
+			test(pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, endpoint: endpoint.URL, log: log, received: received, replayed: replayed}.inNewProject())
 		})
 	}
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,6 +72,28 @@ func (p pushTest) testRestoredIDs() {
 		owners[id] = body
 	}
 	p.equal("Webhook-Ids of four messages in\n"+p.received.String(), len(owners), 4)
+}
+
+// testRestoredSeek replays a message after a backup, and again after the restore. An endpoint that deduplicates must accept both.
+func (p pushTest) testRestoredSeek() {
+	queue, hook := p.hook("/replayed")
+	awaitIDs := func(n int) {
+		nodetest.WaitWithin(p.T, time.Minute, fmt.Sprintf("the message has arrived with %d IDs", n), func() (string, bool) {
+			lines := p.replayed.String()
+			return lines, len(slices.Compact(slices.Sorted(strings.Lines(lines)))) == n
+		})
+	}
+	p.rest.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"replayed"}]}`, nil)
+	awaitIDs(1)
+	folder, project := p.backUp()
+	p.rest.Must(200, "POST", hook+"/position", `{"to":"begin"}`, nil)
+	awaitIDs(2)
+	p.rest.Must(204, "DELETE", queue, "", nil)
+	p.check(p.backupClient().Restore(p.Context(), folder, project, p.project))
+	for n := 3; n <= 4; n++ {
+		p.rest.Must(200, "POST", hook+"/position", `{"to":"begin"}`, nil)
+		awaitIDs(n)
+	}
 }
 
 // testPreview previews a backup whose access key needs a removed sealing key, in a cluster that does not allow its target.

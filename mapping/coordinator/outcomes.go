@@ -92,10 +92,11 @@ func (buf *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
 // seek resets a group's position, and counts the messages that it passes as skipped. The counts restart unless the seek purges the backlog.
 func (buf *readBuffer) seek(request MoveRequest) {
 	buf.openCounters(origin{Start: request.Seq})
+	gen := max(buf.Gen()+1, request.Gen)
 	if buf.countRemoved(request.Seq-1, groupstate.Skipped); request.Skip {
-		buf.SkipTo(buf.Gen()+1, request.Seq)
+		buf.SkipTo(gen, request.Seq)
 	} else {
-		buf.Begin(buf.Gen()+1, request.Seq)
+		buf.Begin(gen, request.Seq)
 	}
 	buf.group.coord.skipRemoved(buf, groupstate.Absent)
 }

@@ -14,6 +14,7 @@ type MoveRequest struct {
 	Group domain.GroupID `json:"group"`
 	Kind  domain.Kind    `json:"kind"`
 	Seq   uint64         `json:"place"`
+	Gen   uint32         `json:"gen,omitempty"` // the lowest generation that the group may have after a seek
 	// TagRevision is the revision of the tag filter that a seek has opened.
 	TagRevision groupstate.TagRevision `json:"chosen,omitempty"`
 	Purged      bool                   `json:"purged,omitempty"` // the stream has nothing before Seq
@@ -29,7 +30,7 @@ func (c *Coordinator) move(request MoveRequest, respond func(struct{}, error)) {
 			buf.countRemoved(request.Seq-1, groupstate.Skipped)
 			c.recordPurged(request.Seq - 1)
 		}
-		if request.Kind == domain.Redriven {
+		if request.Kind != domain.Live { // a backup may still have the purged messages, so the journal must settle them
 			buf.begin(origin{})
 		}
 		if buf.Started() {

@@ -90,6 +90,19 @@ func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
 // AcceptedAt returns when DMS accepted a message of DelayStream, which precedes its storage if a migration has rewritten it.
 func AcceptedAt(m jsclient.Message) time.Time { return cmp.Or(headerTime(m, headerAccepted), m.Stored) }
 
+// DelayPurge describes a completed purge of a queue's delayed messages. A restore needs it, because a follower only appends to its copy
+// of DelayStream for up to ten minutes. Dead letters need no such record: their groups' journals say that they are settled.
+type DelayPurge struct {
+	Last uint64 `json:"last"` // the last sequence of DelayStream when the purge began
+	At   int64  `json:"at"`   // when it ended, in Unix milliseconds
+}
+
+// Removed reports whether m, a delayed message of the purged queue, was gone after the purge.
+// The time protects later messages in a stream that reuses the sequences.
+func (p DelayPurge) Removed(m jsclient.Message) bool {
+	return m.Seq <= p.Last && m.Stored.UnixMilli() <= p.At
+}
+
 // Reschedule prepares the message for storing again. An overdue one becomes due now, because a coordinator would otherwise miss it.
 func (d *DueMessage) Reschedule(queue domain.QueueID) {
 	now := time.Now()

@@ -42,7 +42,7 @@ type Receipt struct {
 	Seq         uint64 // the message's sequence number in the stream that it was read from
 	ConsumerSeq uint64 // JetStream consumer sequence; nonzero only in receipt handles issued by earlier DMS versions
 	Deadline    time.Time
-	Gen         uint32    // the consumer group's generation: how often its position had been reset at the time of delivery
+	Gen         uint32    // the consumer group's generation at the time of delivery
 	origin      time.Time // when the queue was last restored, or zero; in earlier DMS versions, when an extended delivery began
 }
 

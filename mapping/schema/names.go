@@ -94,7 +94,7 @@ func ParseNumberedStream(s string) (id domain.QueueID, number uint32, ok bool) {
 // dead-lettered again. Dead-letter subjects and IDs therefore include the generation, unless it is 0.
 type GroupGeneration struct {
 	domain.GroupRef
-	Gen uint32 // generation: how often the consumer group's read position has been reset
+	Gen uint32 // generation: grows each time the consumer group's read position is reset
 }
 
 // Suffix returns the mark and the generation, or "" for the first generation.

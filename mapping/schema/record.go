@@ -23,6 +23,8 @@ type Record struct {
 	SharedTopics []string `json:"shared_topics,omitempty"`
 	// SharedDeadLetters is set once the queue has got a dead letter of a subscription to another project's topic.
 	SharedDeadLetters bool `json:"shared_dead_letters,omitempty"`
+	// DelayPurge is the last purge of the queue's delayed messages.
+	DelayPurge DelayPurge `json:"delay_purge,omitzero"`
 
 	stored.UnknownFields
 }
@@ -126,8 +128,8 @@ type Group struct {
 	Used        bool         `json:"used,omitempty"`
 	MessageTags []string     `json:"labels,omitempty"` // the message tags by which the group filters, sorted
 	Match       domain.Match `json:"match,omitempty"`
-	// Freed counts how often a seek has unlocked the tag filter. The coordinator keeps the same count, and compares the two to detect a
-	// node with a stale copy of this record.
+	// Freed grows with each seek, which unlocks the tag filter; see Restored.NextGeneration. The coordinator keeps the same number, and
+	// compares the two to detect a node with a stale copy of this record.
 	Freed uint32 `json:"freed,omitempty"`
 	// Gen (legacy) counts the seeks of a NORMAL queue's group. Start is its first sequence; 0 and 1 both mean the beginning.
 	Gen   uint32 `json:"gen,omitempty"`

@@ -37,6 +37,18 @@ func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != domain.Live || receipt.Seq > r.Last)
 }
 
+// generationEpoch keeps twice a generation within 32 bits until 2094; see groupstate.TagRevisionOf.
+var generationEpoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// NextGeneration returns the generation that a seek gives a group. The IDs of webhooks and copies derive from it, so it must differ from
+// that of a seek which the backup lacks. In a restored queue it therefore follows the clock, in seconds. r may be nil.
+func (r *Restored) NextGeneration(current uint32, now time.Time) uint32 {
+	if r == nil {
+		return current + 1
+	}
+	return max(current+1, uint32(max(now.Sub(generationEpoch), 0)/time.Second))
+}
+
 // HeaderFirstStored holds the time at which a message was stored before a restore moved its timestamp, in Unix nanoseconds.
 const HeaderFirstStored = "Dms-First-Stored"
 

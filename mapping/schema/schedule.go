@@ -104,4 +104,12 @@ func Identifies(tombstone jsclient.Message, now time.Time) bool {
 // CancelKey is the same for a delayed message and its tombstone, and empty for a seal. The due time separates messages with one ID.
 func CancelKey(m jsclient.Message) string { return m.Header.Get(HeaderID) + m.Header.Get(HeaderDue) }
 
+// QueueOfTombstone returns the queue whose message m cancels, and false if m is no tombstone.
+func QueueOfTombstone(m jsclient.Message) (domain.QueueID, bool) {
+	if !strings.HasPrefix(m.Subject, "due.") || m.Header.Get(HeaderSubject) != "" || CancelKey(m) == "" {
+		return "", false
+	}
+	return domain.QueueID(lastToken(m.Subject[:strings.LastIndexByte(m.Subject, '.')])), true
+}
+
 func lastToken(subject string) string { return subject[strings.LastIndexByte(subject, '.')+1:] }
