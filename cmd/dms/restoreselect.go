@@ -135,7 +135,7 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backupstore.Store,
 		}
 		named := len(o.projects) > 0 || len(summary.Queues) <= maxListedQueues
 		if !named {
-			fmt.Fprintf(&text, "  queues: %d; list them with --project\n", len(summary.Queues))
+			fmt.Fprintf(&text, "  queues and topics: %d; list them with --project\n", len(summary.Queues))
 		}
 		for _, name := range summary.QueueNames() {
 			if named {

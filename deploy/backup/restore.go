@@ -8,9 +8,11 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"dms/deploy/backup/backupstore"
 	"dms/mapping"
+	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/tick"
@@ -153,7 +155,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	if err != nil {
 		return err
 	}
-	r.notify("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
+	r.notify("restored %s, %s", r.countQueuesAndTopics(), megabytes(r.Bytes()))
 	if plan.Held {
 		r.notify(`held: it calls no HTTP target, SNS subscription or alarm webhook until "dms project activate %s"`, r.id)
 	}
@@ -169,6 +171,20 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 		r.notify("skipped %s that this cluster cannot decrypt or read", countedSettings(end.Left))
 	}
 	return nil
+}
+
+func (v *Verified) countQueuesAndTopics() string {
+	topics := 0
+	for _, q := range v.queues {
+		if strings.HasPrefix(q.name, domain.TopicPrefix) {
+			topics++
+		}
+	}
+	text := counted(len(v.queues)-topics, "queue", "queues")
+	if topics > 0 {
+		text += " and " + counted(topics, "topic", "topics")
+	}
+	return text
 }
 
 func countedSettings(n int) string {
