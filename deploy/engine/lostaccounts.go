@@ -86,7 +86,9 @@ func (m *Server) restore(ctx context.Context, tokens map[string]string) (restart
 		if have, err := r.LoadAcc(public); err == nil && validAccountToken(public, have) {
 			continue // the account was already fetched from a peer
 		}
-		m.log.LogAttrs(ctx, slog.LevelWarn, "restoring a lost account", slog.String("account", public))
+		if m.lostAccounts[public] { // a node that starts for the first time also lacks accounts, but has lost nothing
+			m.log.LogAttrs(ctx, slog.LevelWarn, "restoring a lost account", slog.String("account", public))
+		}
 		if err := r.Store(public, token); err != nil {
 			return false, fmt.Errorf("restore account: %w", err)
 		}
