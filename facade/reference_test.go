@@ -63,7 +63,7 @@ Some clients do not retry after a full quota, so the application has to:
 | SNS ´Throttled´ | boto3 in the retry mode ´standard´, and the AWS SDK for Go |
 
 These SDKs make three to five attempts in the other cases, which does not outlast a full
-quota. According to their source code, Fluent Bit and Vector retry the whole column Lines, and Vector also SQS and SNS.
+quota. According to their source code, Fluent Bit and Vector retry every response in the column *Lines*. Vector also retries those of SQS and SNS.
 
 ## REST errors
 
