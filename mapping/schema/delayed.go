@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -95,6 +96,8 @@ func AcceptedAt(m jsclient.Message) time.Time { return cmp.Or(headerTime(m, head
 type DelayPurge struct {
 	Last uint64 `json:"last"` // the last sequence of DelayStream when the purge began
 	At   int64  `json:"at"`   // when it ended, in Unix milliseconds
+
+	stored.UnknownFields
 }
 
 // Removed reports whether m, a delayed message of the purged queue, was gone after the purge.
