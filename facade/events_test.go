@@ -33,7 +33,7 @@ type figures struct {
 }
 
 func (f *figures) Overview(context.Context) (overview.Report, error) {
-	return overview.Report{At: time.Now()}, nil
+	return overview.Report{At: time.Now().Truncate(time.Second)}, nil // JSON would give a fraction a varying length
 }
 
 func (f *figures) ProjectTraffic(context.Context, tenancy.ProjectID) (map[tenancy.ProjectID]ratelimit.Traffic, error) {
