@@ -128,7 +128,7 @@ func TestLimitsHoldOnEveryPath(t *testing.T) {
 		update(`"topics":0,"subscriptions_per_topic":0`)
 		a.snsFails("SubscriptionLimitExceeded", "Subscribe", subscription(topic, "other")...)
 		a.rest.Must(201, "POST", a.pathOf("topic:t")+"/groups", `{"groups":[{"name":"plain"}]}`, nil)
-		a.rest.Must(200, "POST", "/definitions", `{"topics":[{"name":"t","subscriptions":["q"]}]}`, nil)
+		a.apply(`{"topics":[{"name":"t","subscriptions":["q"]}]}`)
 		a.sns("Publish", "TopicArn", a.topic("t"), "Message", "still delivered")
 		a.equal("message", a.take("q").Body, "still delivered")
 		var listed struct {

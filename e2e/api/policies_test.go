@@ -71,7 +71,7 @@ func (a twoAPIs) testUnenforceableDeny() {
 
 	// A file replaces a policy that denies everything.
 	a.set("strict", "Policy", denyPolicy("*", ""))
-	a.rest.Must(200, "POST", "/definitions", fmt.Sprintf(`{"queues":[{"name":"strict","sqs_attributes":{"Policy":%q}}]}`, denyPolicy("sqs:Purge*", "")), nil)
+	a.apply(fmt.Sprintf(`{"queues":[{"name":"strict","sqs_attributes":{"Policy":%q}}]}`, denyPolicy("sqs:Purge*", "")))
 	a.send("strict", "x")
 }
 
@@ -196,7 +196,7 @@ func (a twoAPIs) testDefinedSubscription() {
 	a.create("defined")
 	a.topic("defined", "Policy", denyPolicy("sns:SetSubscriptionAttributes", ""))
 	const file = `{"topics":[{"name":"defined","subscriptions":[{"queue":"defined","attributes":{"RawMessageDelivery":%q}}]}]}`
-	a.rest.Must(200, "POST", "/definitions", fmt.Sprintf(file, "true"), nil)
-	a.rest.Must(200, "POST", "/definitions", fmt.Sprintf(file, "true"), nil)
+	a.apply(fmt.Sprintf(file, "true"))
+	a.apply(fmt.Sprintf(file, "true"))
 	a.rest.Must(403, "POST", "/definitions", fmt.Sprintf(file, "false"), nil)
 }

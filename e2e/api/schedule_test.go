@@ -110,7 +110,7 @@ func (a twoAPIs) testMaxBytes() {
 	a.equal("topic without a limit", limit(a.pathOf("topic:bounded")), int64(0))
 
 	for text, want := range map[string]int64{`"1MiB"`: 1 << 20, "4294967296": 4 << 30} {
-		a.rest.Must(200, "POST", "/definitions", `{"queues":[{"name":"defined","max_bytes":`+text+`}]}`, nil)
+		a.apply(`{"queues":[{"name":"defined","max_bytes":` + text + `}]}`)
 		a.equal("defined", limit(a.pathOf("defined")), want)
 	}
 }

@@ -110,7 +110,8 @@ func (a twoAPIs) sharedTopic(queue string) api.SharedTopic {
 func (p partners) awaitReason(topic, queue, reason string) {
 	p.shop.Helper()
 	p.analytics.await("the queue's project to see "+reason, func() any { return strings.Contains(p.analytics.sharedTopic(queue).Status.LastError, reason) }, true)
-	p.shop.contains("the topic's groups", p.shop.body(p.shop.pathOf("topic:"+topic)+"/groups"), reason)
+	// The status is empty while the topic changes its coordinator, and until the new one has made an attempt.
+	p.shop.await("the topic's project to see "+reason, func() any { return strings.Contains(p.shop.body(p.shop.pathOf("topic:"+topic)+"/groups"), reason) }, true)
 }
 
 // sharedOperations are all that a grant of every action opens.
@@ -410,6 +411,29 @@ func (p partners) testRestore() {
 	}, "")
 }
 
+func (a twoAPIs) apply(file string) {
+	a.Helper()
+	a.applyAndPrune(file, "")
+}
+
+// applyAndPrune repeats the request while objects remain, as clients must: a request starts changes for only a few seconds.
+func (a twoAPIs) applyAndPrune(file, prune string) {
+	a.Helper()
+	a.await("the remaining objects", func() any {
+		var result struct {
+			Prune     string
+			Remaining int
+		}
+		path := "/definitions"
+		if prune != "" {
+			path += "?delete_messages=true&prune=" + prune
+		}
+		a.rest.Must(200, "POST", path, file, &result)
+		prune = result.Prune
+		return result.Remaining
+	}, 0)
+}
+
 // converge applies a file with pruning, and checks that it and its export leave nothing to do.
 func (a twoAPIs) converge(file string) {
 	a.Helper()
@@ -418,7 +442,7 @@ func (a twoAPIs) converge(file string) {
 		Changes []struct{ Action string }
 	}
 	a.rest.Must(200, "POST", "/definitions?dry_run=true&prune=plan", file, &plan)
-	a.rest.Must(200, "POST", "/definitions?delete_messages=true&prune="+plan.Prune, file, nil)
+	a.applyAndPrune(file, plan.Prune)
 	for _, again := range []string{file, a.body("/definitions")} {
 		a.rest.Must(200, "POST", "/definitions?dry_run=true", again, &plan)
 		for _, c := range plan.Changes {

@@ -65,7 +65,7 @@ func (a twoAPIs) testLargeTopicMessages() {
 	a.subscribeRaw(topic, "large-raw")
 	a.sns("Subscribe", subscription(topic, "large-envelopes")...)
 
-	a.rest.Must(200, "POST", "/definitions", `{"format":1,"topics":[{"name":"large","attributes":{"MaximumMessageSize":1048576}}]}`, nil)
+	a.apply(`{"format":1,"topics":[{"name":"large","attributes":{"MaximumMessageSize":1048576}}]}`)
 	a.equal("attribute", a.sns("GetTopicAttributes", "TopicArn", topic).attribute(size), "1048576")
 	var file json.RawMessage
 	a.rest.Must(200, "GET", "/definitions", "", &file)
