@@ -116,7 +116,7 @@ func (r *watcher) record(res result) bool {
 	defer cancel()
 	now := r.w.o.Now()
 	next, given := res.a.state.Sent(res.n, res.err, now)
-	if err := r.save(ctx, res.a, next); err != nil {
+	if err := r.save(ctx, res.a, next, nil); err != nil {
 		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to record a notification result", slog.Any("err", err))
 		return false
 	}
@@ -132,8 +132,9 @@ func (r *watcher) record(res result) bool {
 		d.Error = res.err.Error()
 	}
 	id := fmt.Sprintf("%s.%s.%d", res.n.ID, res.n.Webhook, d.Attempt)
-	if err := r.addHistory(ctx, res.a, id, alarm.Event{At: now.UTC(), Delivery: d}); err != nil {
-		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to add a notification to the alarm history", slog.Any("err", err))
+	res.a.addHistory(id, alarm.Event{At: now.UTC(), Delivery: d})
+	if err := r.writeHistory(ctx, res.a); err != nil {
+		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to add a notification to the alarm history; retrying", slog.Any("err", err))
 	}
 	return true
 }

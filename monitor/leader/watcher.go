@@ -14,7 +14,6 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/storage/jsclient"
 )
 
 // watcher samples and evaluates alarms on the node with the lease. Only its one goroutine uses its fields.
@@ -43,6 +42,9 @@ type watchedAlarm struct {
 	rule     alarm.Rule
 	state    alarm.State
 	revision uint64 // of the state's record
+
+	unconfirmed []stateWrite   // writes of the state that failed, but may have been applied
+	unwritten   []historyEntry // oldest first
 }
 
 const (
@@ -105,13 +107,13 @@ func (r *watcher) run(ctx context.Context) {
 func (r *watcher) takeSample(ctx context.Context) {
 	begin := time.Now()
 	// A sample that hangs must not delay the next one for long.
-	ctx, cancel := context.WithTimeout(ctx, max(3*r.w.o.SampleEvery, 5*time.Second))
+	limited, cancel := context.WithTimeout(ctx, max(3*r.w.o.SampleEvery, 5*time.Second))
 	defer cancel()
-	if err := r.sampleAll(ctx, begin); err != nil && ctx.Err() == nil {
+	if err := r.sampleAll(limited, begin); err != nil && ctx.Err() == nil {
 		r.w.stats.lost.Add(1)
 		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to collect or store a metrics sample", slog.Any("err", err))
 	}
-	r.send(ctx)
+	r.send(limited)
 }
 
 func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
@@ -300,38 +302,9 @@ func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 		next, changes := a.state.Evaluate(a.rule, f)
 		next.Missing = missing
 		next = next.Notify(a.project, a.rule, f.At)
-		if err := r.save(ctx, a, next); err != nil {
-			failed = errors.Join(failed, err)
-			continue
-		}
-		for _, c := range changes {
-			id := fmt.Sprintf("%s.%s/%s.%s.%d", a.rule.ID, c.Queue, c.Group, c.To, c.At.UnixNano())
-			failed = errors.Join(failed, r.addHistory(ctx, a, id, alarm.Event{At: c.At, Change: &c}))
-		}
+		failed = errors.Join(failed, r.save(ctx, a, next, changes), r.writeHistory(ctx, a))
 	}
 	return failed
-}
-
-// save stores an alarm's state if it has changed. If another node has stored one meanwhile, this evaluation is dropped.
-func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) error {
-	before, after := jsclient.JSON(a.state), jsclient.JSON(next)
-	if string(before) == string(after) {
-		return nil
-	}
-	revision, err := r.w.o.Records.Put(ctx, stateKey(a.project, a.rule.ID), after, a.revision)
-	if err != nil {
-		// The state may have been stored despite the error, so it is read again.
-		if unread := r.readState(ctx, a, a.rule.ID); unread != nil || string(jsclient.JSON(a.state)) != string(after) {
-			return errors.Join(err, unread)
-		}
-		return nil
-	}
-	a.state, a.revision = next, revision
-	return nil
-}
-
-func (r *watcher) addHistory(ctx context.Context, a *watchedAlarm, id string, h alarm.Event) error {
-	return r.w.o.Journal.Append(ctx, journalKey(a.project, a.rule.ID), id, jsclient.JSON(h))
 }
 
 func (r *watcher) firing() []FiringCount {
