@@ -13,8 +13,8 @@ type TagFilter struct {
 // The revision counts these steps. It is journaled and sent to other nodes, so its values must not change.
 type TagRevision uint32
 
-// TagRevisionOf returns the revision of a group's filter after the seek with the number seeks. locked says whether a poll has locked the
-// filter since the last seek.
+// TagRevisionOf returns the revision of a group's filter after a seek. seeks is the group's number for that seek, which grows with
+// each one. locked says whether a poll has locked the filter since then.
 func TagRevisionOf(seeks uint32, locked bool) TagRevision {
 	opened := TagRevision(2 * seeks) // each seek is preceded by a step that locks the filter, even if no poll took it
 	if locked {

@@ -14,8 +14,9 @@ import (
 // history entry until it is stored. Only a change of the monitoring leader in that time loses one.
 
 const (
+	// maxUnconfirmed limits the failed writes of one alarm's state that the watcher remembers.
 	maxUnconfirmed = 4
-	// maxUnwritten is the length of the history that users can read.
+	// maxUnwritten limits the entries that wait for one alarm. Older ones are dropped, because users can read only this many.
 	maxUnwritten = maxHistory
 )
 

@@ -13,7 +13,8 @@ const LossWindow = 15 * time.Minute
 type outcomeTrack struct {
 	known bool
 	began bool // the group has been sampled, by this node or another
-	// baselineUntil is set for an old group that was never sampled, as after a restore. Its first counts until then are not recent.
+	// baselineUntil is set for an old group that was never sampled, as after a restore. If the group's first counts arrive before
+	// that time, the losses among them do not count as recent.
 	baselineUntil time.Time
 	totals        [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their indexes
 	losses        []loss                                              // oldest first, about one a minute
